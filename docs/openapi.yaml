@@ -346,6 +346,8 @@ paths:
                   host_id: {type: integer}
                   cluster_id: {type: string}
                   vms: {type: integer}
+                  bin_items: {type: integer, description: "Items in the recycle bin, which may have been undeleted since the backup"}
+                  deleted_backups: {type: integer, description: VM backups that are removed in a week unless they are undeleted}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /cluster/settings:
@@ -4788,6 +4790,7 @@ components:
         name: {type: string}
         deleted_unix_ms: {type: integer, format: int64}
         goes_unix_ms: {type: integer, format: int64, description: "Time of permanent deletion, which comes earlier if the space is needed"}
+        held: {type: boolean, description: "The item comes from a cluster restore and is never deleted automatically, so `goes_unix_ms` does not apply"}
         size_bytes: {type: integer, format: int64, description: Size of the disks or the image}
         used_bytes: {type: integer, format: int64, description: "Space used on all hosts together; 0 if unknown"}
         disks: {type: array, items: {type: string}, description: Disks that were deleted with the VM}

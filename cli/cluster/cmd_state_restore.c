@@ -40,6 +40,18 @@ static int read_backup(const char *path, json_t *names, json_t **ret_body)
     return *ret_body == NULL ? cli_fail("out of memory") : CLI_OK;
 }
 
+static void print_deletions(const json_t *answer)
+{
+    if (cli_number(answer, "bin_items") != 0) {
+        (void)puts("items that were undeleted after the backup are in the recycle bin again; check "
+                   "'drover recycle-bin list' now, and undelete what you need");
+    }
+    if (cli_number(answer, "deleted_backups") != 0) {
+        (void)puts("some VM backups are marked as deleted, and are removed in a week; see 'drover backup list VM', "
+                   "and keep them with 'drover backup undelete VM'");
+    }
+}
+
 int cli_restore(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {
@@ -69,6 +81,7 @@ int cli_restore(struct cli *cli, int argc, char **argv)
         (void)printf("restored the cluster with host %s and %d VMs; rejoin the other hosts with 'drover cluster "
                      "token'\n",
                      cli_text(answer, "name"), (int)cli_number(answer, "vms"));
+        print_deletions(answer);
     }
     json_decref(answer);
     return status;

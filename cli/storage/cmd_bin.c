@@ -57,11 +57,13 @@ static int add_line(struct table *table, const json_t *item)
 {
     char when[TIME_TEXT_SIZE], goes[TIME_TEXT_SIZE], size[CLI_SIZE_SIZE];
     uint64_t used_bytes = cli_number(item, "used_bytes");
+    bool held = json_is_true(json_object_get(item, "held"));
+    const char *expires = held ? "never" : time_text_seconds(cli_number(item, "goes_unix_ms"), goes);
     int rv = table_cell(table, "%s", cli_text(item, "name"));
     rv = rv != 0 ? rv
                  : table_cell(table, "%s", strcmp(cli_text(item, "kind"), "vm") == 0 ? "VM" : cli_text(item, "kind"));
     rv = rv != 0 ? rv : table_cell(table, "%.16s", time_text_seconds(cli_number(item, "deleted_unix_ms"), when));
-    rv = rv != 0 ? rv : table_cell(table, "%.16s", time_text_seconds(cli_number(item, "goes_unix_ms"), goes));
+    rv = rv != 0 ? rv : table_cell(table, "%.16s", expires);
     rv = rv != 0 ? rv : table_cell(table, "%s", used_bytes != 0 ? cli_size(used_bytes, size) : "-");
     return rv != 0 ? rv : table_cell(table, "%s", cli_text(item, "by"));
 }
@@ -275,7 +277,7 @@ static const struct cli_command commands[] = {
      "usage: drover recycle-bin list [--json]\n"
      "\n"
      "  EXPIRES  When the item is deleted permanently. The oldest items are deleted earlier if a new disk,\n"
-     "           restore or import needs the space.\n"
+     "           restore or import needs the space. Items from a cluster restore never expire.\n"
      "  USED     Space used on all hosts together.\n"
      "\n"
      "To recover an item, use `drover vm undelete`, `drover disk undelete` or `drover image undelete`.\n"},

@@ -10,6 +10,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/encryption.h"
 
@@ -42,7 +43,8 @@ void disk_capacity_init(struct disk_capacity *room, const Drover__ClusterState *
 static void count(struct disk_capacity *room, const Drover__DiskRecord *disk, uint64_t bytes)
 {
     size_t slot = pool_slot(room->record, disk->pool_id);
-    uint64_t *counted = disk->bin_id == 0 ? room->used_bytes[slot] : disk->removing ? NULL : room->bin_bytes[slot];
+    bool stays = disk->bin_id == 0 || (!disk->removing && bin_is_held(bin_find(room->record, disk->bin_id)));
+    uint64_t *counted = stays ? room->used_bytes[slot] : disk->removing ? NULL : room->bin_bytes[slot];
     for (size_t i = 0; counted != NULL && i < disk_host_count(disk); i++) {
         long at = record_host_position(room->record, disk_host_id(disk, i));
         if (at >= 0) {

@@ -14,6 +14,7 @@
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "consensus/commands/cluster_state_load.h"
@@ -21,7 +22,10 @@
 #include "consensus/raft/raft_segment.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/pool/shared.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/task/task_record.h"
 
 /* Ids and epochs that may have been given out after the backup. They are part of the names of
  * network interfaces, which are short. */
@@ -30,6 +34,51 @@
 #define FIRST_TERM  1u
 #define RAFT_FORMAT 1u
 #define VOTER       1u
+
+static bool would_discard_data(const Drover__TaskRecord *task)
+{
+    return task_record_is_active(task) && (task->action == TASK_ACTION(DELETE) ||
+                                           (task->type == TASK_TYPE(RECOVERY) && task->phase != TASK_PHASE(START)));
+}
+
+/* Each of these may have been undone or completed since the backup, and its data used. */
+static int stop_deletions(Drover__ClusterState *record, uint64_t now_unix_ms)
+{
+    int rv = 0;
+    for (size_t i = 0; i < record->n_bin; i++) {
+        record->bin[i]->kept_ms = record->level >= BIN_HELD_LEVEL ? BIN_HELD_MS : 0;
+    }
+    for (size_t i = 0; i < record->n_backups; i++) {
+        Drover__BackupRecord *backup = record->backups[i];
+        if (backup->removed_unix_ms != 0 && backup->removed_unix_ms < now_unix_ms) {
+            backup->removed_unix_ms = now_unix_ms;
+        }
+    }
+    for (size_t i = 0; rv == 0 && i < record->n_tasks; i++) {
+        Drover__TaskRecord *task = record->tasks[i];
+        if (would_discard_data(task)) {
+            task->outcome = TASK_OUTCOME(CANCELLED);
+            task->run->ended_unix_ms = now_unix_ms;
+            record_free(TAKE(task->run->coded_problem));
+            rv = record_set_string(&task->run->problem, "the cluster was restored from a backup");
+        }
+    }
+    return rv;
+}
+
+/* Initial data would overwrite what a guest has written since, and an upload that ends early deletes its disk. */
+static int stop_filling(Drover__DiskRecord *disk, uint64_t now_unix_ms)
+{
+    bool fills = disk->image_id != 0 || disk->receiving || (disk->backup != NULL && !disk->backup->used);
+    if (!fills || disk->removing || disk->fault[0] != '\0') {
+        return 0;
+    }
+    record_free(TAKE(disk->task));
+    if (disk->restore != NULL) {
+        disk->restore->ended_unix_ms = now_unix_ms;
+    }
+    return record_set_string(&disk->fault, "the cluster was restored from a backup, and the disk may hold newer data");
+}
 
 int state_restore_load(const void *data, size_t size, struct cluster_state **ret_state,
                        struct error *err)
@@ -59,15 +108,21 @@ int state_restore_load(const void *data, size_t size, struct cluster_state **ret
         record->vms[i]->epoch_high += GIVEN_SINCE;
     }
     record->next_disk_id += record->next_disk_id != 0 ? GIVEN_SINCE : 0;
-    for (size_t i = 0; i < record->n_disks; i++) {
+    uint64_t now_unix_ms = clock_wall_ms();
+    rv = stop_deletions(record, now_unix_ms);
+    for (size_t i = 0; rv == 0 && i < record->n_disks; i++) {
         const Drover__VmRecord *vm = cluster_state_vm(state, record->disks[i]->vm_id);
         disk_forget_sync(record->disks[i], vm != NULL ? vm->owner_host_id : 0);
         /* Its move may have completed since, so the move must neither overwrite nor delete it. */
         record->disks[i]->move_task_id = 0;
-        if (record->disks[i]->shared != NULL && shared_disk_forget_grants(record->disks[i]->shared) != 0) {
-            cluster_state_free(state);
-            return error_set(err, -ENOMEM, "cannot restore the cluster state: out of memory");
+        rv = stop_filling(record->disks[i], now_unix_ms);
+        if (rv == 0 && record->disks[i]->shared != NULL) {
+            rv = shared_disk_forget_grants(record->disks[i]->shared);
         }
+    }
+    if (rv != 0) {
+        cluster_state_free(state);
+        return error_set(err, -ENOMEM, "cannot restore the cluster state: out of memory");
     }
     *ret_state = state;
     return 0;

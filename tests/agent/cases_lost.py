@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from cases_reboot import FAKE, create, end, restart
-from loopback import Host, need, until
+from loopback import Cluster, Host, need, until
 
 
 def case_lost_host_is_given_up(c):
@@ -187,6 +187,28 @@ def case_single_host_with_a_damaged_log(c):
     own.stop()
 
 
+def case_a_restore_holds_the_recycle_bin(c: Cluster) -> None:
+    """A VM that was undeleted after the backup does not expire, and the user is told where it is."""
+    own = Host(c.work, 4).start()
+    own.ok("cluster", "init")
+    own.ok("vm", "create", "used", "--memory", "32M", "--kernel", "/nowhere/vmlinuz", "--no-start")
+    own.ok("vm", "delete", "used")
+    file = os.path.join(c.work, "with-bin")
+    own.ok("cluster", "backup", file)
+    own.ok("vm", "undelete", "used")
+    own.stop()
+    shutil.rmtree(own.state)
+    own.start()
+    output = own.drover("cluster", "restore", file).stdout
+    need("drover recycle-bin list" in output, output)
+    output = own.drover("recycle-bin", "list").stdout
+    need("never" in output, output)
+    own.ok("vm", "undelete", "used")
+    own.ok("vm", "delete", "used")
+    need([item["held"] for item in own.ok("bin", "list")["bin"]] == [False], "a new deletion is held")
+    own.stop()
+
+
 def tls_issuer(host):
     """Who signed what the host's API shows; None: it does not listen."""
     shown = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.{host.number}:7401"], input="", capture_output=True,
@@ -196,4 +218,5 @@ def tls_issuer(host):
 
 
 CASES = [case_host_that_was_shut_down_stays_off, case_lost_host_is_given_up, case_successor_takes_the_place, case_cluster_made_by_mistake,
-         case_cluster_is_restored_from_a_backup, case_single_host_with_a_damaged_log]
+         case_cluster_is_restored_from_a_backup, case_single_host_with_a_damaged_log,
+         case_a_restore_holds_the_recycle_bin]

@@ -23,6 +23,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/bin.h"
 #include "consensus/state/vm/vm_hold.h"
 
 #define BROKEN(...) (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
@@ -107,10 +108,11 @@ static void drop_host(Drover__ImageRecord *image, uint64_t host_id)
     image->n_host_ids = kept;
 }
 
-/* No host has kept it: nothing is left that could come back. */
+/* No host has kept it: nothing is left that could come back. A held one may be on a host that joins again. */
 static void end_in_bin(struct apply_step *step, Drover__ImageRecord *image)
 {
-    if (image->bin_id != 0 && !image->removing && image->n_host_ids == 0) {
+    if (image->bin_id != 0 && !image->removing && image->n_host_ids == 0 &&
+        !bin_is_held(bin_find(step->record, image->bin_id))) {
         image->removing = true;
         step_bin_drop(step, image->bin_id);
         step_event(step, EVENT_BIN_IMAGE_EVICTED, STEP_CLUSTER, .image = image->name);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/bin.h"
 
 Drover__BinItem *step_bin_add(struct apply_step *step)
 {
@@ -62,7 +63,7 @@ void step_bin_take(struct step_bin *bin, Drover__ClusterState *record)
     size_t kept = 0;
     for (size_t i = 0; i < record->n_bin; i++) {
         Drover__BinItem *item = record->bin[i];
-        item->kept_ms += bin->passed_ms;
+        item->kept_ms += bin_is_held(item) ? 0 : bin->passed_ms;
         if (goes(bin, item->bin_id)) {
             record_free(item);
         } else {

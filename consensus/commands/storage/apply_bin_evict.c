@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/storage/apply_bin.h"
@@ -75,7 +76,7 @@ static const Drover__BinItem *oldest_on(const struct apply_step *step, uint64_t 
 {
     for (size_t i = 0; i < step->record->n_bin; i++) {
         const Drover__BinItem *item = step->record->bin[i];
-        if (step_bin_has(step, item->bin_id) && has_disk_on(step, item, host_id, pool_id)) {
+        if (!bin_is_held(item) && step_bin_has(step, item->bin_id) && has_disk_on(step, item, host_id, pool_id)) {
             return item;
         }
     }
@@ -135,9 +136,16 @@ static int keep_limits(struct apply_step *step)
 {
     int rv = 0;
     size_t kept = step->record->n_bin;
-    for (size_t i = 0; rv == 0 && step->bin.added != NULL && kept >= LIMIT_BIN && i < step->record->n_bin;
-         i++, kept--) {
-        rv = give_way(step, step->record->bin[i], "bin_limit", NULL);
+    for (size_t i = 0; rv == 0 && step->bin.added != NULL && kept >= LIMIT_BIN && i < step->record->n_bin; i++) {
+        if (!bin_is_held(step->record->bin[i])) {
+            rv = give_way(step, step->record->bin[i], "bin_limit", NULL);
+            kept--;
+        }
+    }
+    if (rv == 0 && step->bin.added != NULL && kept >= LIMIT_BIN) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "bin_full",
+                           "the recycle bin is full of items from a cluster restore: undelete those that you need, "
+                           "then run 'drover recycle-bin empty'");
     }
     const Drover__BinItem *item = NULL;
     bool full = step->disks.added > 0 && step->record->n_disks + DISKS_LEFT > LIMIT_DISKS;

@@ -60,7 +60,15 @@ const char *bin_kind(const Drover__ClusterState *record, const Drover__BinItem *
     return item->vm != NULL ? "VM" : image_of(record, item) != NULL ? "image" : "disk";
 }
 
+bool bin_is_held(const Drover__BinItem *item)
+{
+    return item != NULL && item->kept_ms == BIN_HELD_MS;
+}
+
 uint64_t bin_left_ms(const Drover__BinItem *item)
 {
+    if (bin_is_held(item)) {
+        return BIN_KEPT_MS;
+    }
     return item->kept_ms < BIN_KEPT_MS ? BIN_KEPT_MS - item->kept_ms : 0;
 }

@@ -10,6 +10,12 @@
 
 #define BIN_DAYS    7u
 #define BIN_KEPT_MS (BIN_DAYS * UINT64_C(24) * 60 * 60 * 1000)
+/*
+ * As `kept_ms`: the item comes from a restored cluster state, and may have been undeleted and used since that was saved.
+ * Only a user purges it. Hosts below BIN_HELD_LEVEL would consider it expired.
+ */
+#define BIN_HELD_MS    UINT64_MAX
+#define BIN_HELD_LEVEL 4u
 
 /* NULL: none (any more). */
 const Drover__BinItem *bin_find(const Drover__ClusterState *record, uint64_t bin_id);
@@ -20,7 +26,9 @@ const char *bin_name(const Drover__ClusterState *record, const Drover__BinItem *
 /* "VM", "disk", "image" */
 const char *bin_kind(const Drover__ClusterState *record, const Drover__BinItem *item);
 bool bin_is_image(const Drover__ClusterState *record, const Drover__BinItem *item);
-/* Until it goes by itself. */
+/* `item` may be NULL. */
+bool bin_is_held(const Drover__BinItem *item);
+/* Until it expires. A held item always has the whole time left. */
 uint64_t bin_left_ms(const Drover__BinItem *item);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/bin.h"
 #include "node-agent/agent/image/image_context.h"
 #include "node-agent/images/image_store.h"
 
@@ -15,7 +16,8 @@ static bool is_wanted(const Drover__ClusterState *record, const char *sha256)
 {
     for (size_t i = 0; i < record->n_images; i++) {
         const Drover__ImageRecord *image = record->images[i];
-        if (image->bin_id == 0 && !image->removing && strcmp(image->sha256, sha256) == 0) {
+        bool stays = image->bin_id == 0 || bin_is_held(bin_find(record, image->bin_id));
+        if (stays && !image->removing && strcmp(image->sha256, sha256) == 0) {
             return true;
         }
     }

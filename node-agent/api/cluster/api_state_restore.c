@@ -15,10 +15,15 @@
 static void restored(struct api_call *call, uint64_t result_id)
 {
     const struct cluster_state *state = api_state(call);
+    const Drover__ClusterState *view = cluster_state_view(state);
+    int deleted_backups = 0;
+    for (size_t i = 0; i < view->n_backups; i++) {
+        deleted_backups += view->backups[i]->removed_unix_ms != 0;
+    }
     api_finish(call, 201,
-               json_pack("{s:s?, s:I, s:s, s:i}", "name", json_host_name(state, result_id), "host_id",
-                         (json_int_t)result_id, "cluster_id", cluster_state_view(state)->cluster_id, "vms",
-                         (int)cluster_state_view(state)->n_vms));
+               json_pack("{s:s?, s:I, s:s, s:i, s:i, s:i}", "name", json_host_name(state, result_id), "host_id",
+                         (json_int_t)result_id, "cluster_id", view->cluster_id, "vms", (int)view->n_vms, "bin_items",
+                         (int)view->n_bin, "deleted_backups", deleted_backups));
 }
 
 /* A text of the body that is base64. */

@@ -82,11 +82,11 @@ static json_t *item_json(const struct api_call *call, const Drover__BinItem *ite
     json_t *disks = disks_json(call, item->bin_id, &size);
     const char *kind = bin_kind(view, item);
     uint64_t goes_unix_ms = clock_wall_ms() + bin_left_ms(item);
-    return json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "id", (json_int_t)item->bin_id, "kind",
+    return json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:b}", "id", (json_int_t)item->bin_id, "kind",
                      strcmp(kind, "VM") == 0 ? "vm" : kind, "name", bin_name(view, item), "deleted_unix_ms",
                      (json_int_t)item->unix_ms, "goes_unix_ms", (json_int_t)goes_unix_ms, "size_bytes",
                      (json_int_t)size.size_bytes, "used_bytes", (json_int_t)size.used_bytes, "disks", disks, "by",
-                     json_text(item->by), "pools", pools_json(view, item->bin_id));
+                     json_text(item->by), "pools", pools_json(view, item->bin_id), "held", bin_is_held(item));
 }
 
 void api_bin_list(struct api_call *call)
