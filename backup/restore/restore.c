@@ -10,6 +10,7 @@
 #include "backup/backpressure.h"
 #include "backup/disks.h"
 #include "backup/progress.h"
+#include "backup/repository/locks.h"
 #include "backup/repository/repository.h"
 #include "base/err.h"
 #include "base/formats/tar_header.h"
@@ -117,6 +118,9 @@ int restore_disk(const struct repository *repository, const char *id, const stru
     write_batch_done(&target.batch);
     write_through_done(&target.writer);
     int ended = restic_end(&run, &said);
+    if (rv < 0) { /* the closed pipe kills restic before it removes its lock */
+        locks_clear(&repository->restic, 0);
+    }
     if (rv == 1 && ended != 0) {
         *err = said;
         return ended;
