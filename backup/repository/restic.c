@@ -163,6 +163,11 @@ void restic_explain(const char *repository, const char *said, struct error *err)
     } else if (strstr(said, "no space left") != NULL || strstr(said, "disk quota exceeded") != NULL) {
         (void)error_set(err, DROVER_ENOSPACE, "no space left in %s: free some space, or choose another backup target",
                         repository);
+    } else if (strstr(said, "already locked by") != NULL) { /* not exclusively */
+        (void)error_refuse(
+            err, DROVER_EINUSE, FAILURE_BUSY,
+            "another backup or restore is using %s, or was interrupted in the last 30 minutes: " OLD_TEXT_BACKUP_BUSY,
+            repository);
     } else if (strstr(said, "already locked") != NULL) {
         (void)error_refuse(err, DROVER_EINUSE, FAILURE_BUSY,
                            "another host is pruning or checking the backups in %s: " OLD_TEXT_BACKUP_BUSY,

@@ -53,12 +53,30 @@ def write_new(guest: Guest, uid: str) -> None:
     guest.host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek=32 count={NEW_MIB} oflag=direct status=none", timeout=120)
 
 
-def lose_host(s: Scenario, guest: Guest, server: Host) -> None:
-    """It saves, and the other one that has the disk begins anew."""
+def locks(guest: Guest, server: Host) -> list[str]:
+    return list(server.run(f"find /var/lib/drover/nas/{guest.name}/locks -name '{'?' * 64}'").out.split())
+
+
+def stop_with_lock(s: Scenario, guest: Guest, server: Host, saver: Host) -> None:
+    """Stops restic while it holds a lock. The NAS keeps that file in its cache."""
+    deadline = time.monotonic() + 60 * settings.slack()
+    while True:
+        s.check(time.monotonic() < deadline, "the backup takes no lock")
+        if locks(guest, server):
+            saver.run("pkill -STOP -x restic; sleep 1")
+            if locks(guest, server):
+                return
+            saver.run("pkill -CONT -x restic", check=False)
+
+
+def lose_host(s: Scenario, guest: Guest, server: Host) -> list[str]:
+    """It saves, and the other one that has the disk begins anew. Returns the locks that it left."""
     saver = next(host for host in s.lab.hosts if host not in (server, guest.host))
     server.run("DM_DISABLE_UDEV=1 dmsetup suspend --noflush --nolockfs store")
     guest.host.run(f"drover backup now {guest.name} > /run/now 2>&1 &")
     wait_backup(s, "running", saver.name, 60)
+    stop_with_lock(s, guest, server, saver)
+    left = locks(guest, server)
     s.check(guest.writer.wait_count(20, 60), "the VM waits for the NAS")
     saver.power_cut()
     server.run("DM_DISABLE_UDEV=1 dmsetup resume store")
@@ -69,6 +87,7 @@ def lose_host(s: Scenario, guest: Guest, server: Host) -> None:
     saver.wait_ready()
     s.cluster.wait_nodes_up(60)
     own_disks.wait_copies(s, guest, 120)
+    return left
 
 
 def fill(s: Scenario, guest: Guest, server: Host, uid: str) -> None:
@@ -89,13 +108,17 @@ def check_restored(s: Scenario, guest: Guest, name: str, acknowledged: dict[str,
     s.cluster.ask("vm", "delete", name, "--disks")
 
 
-def flip(s: Scenario, guest: Guest, server: Host) -> None:
+def flip(s: Scenario, guest: Guest, server: Host, left: list[str]) -> None:
     """In what the last backup wrote. A restore finds it, and the next backup mends it."""
     server.run(FLIP.format(name=guest.name))
     words = ["drover", "vm", "restore", guest.name, "--as", "bad", "--no-start"]
     said = server.run(words, timeout=600, check=False)
     s.check(said.status != 0 and "are damaged" in said.err, f"a damaged backup: {said.out} {said.err}")
     s.say(said.err.strip())
+    s.check(locks(guest, server) == left, "only the lost host may have left a lock")
+    said = server.run(["drover", "backup", "now", guest.name], timeout=600, check=False)
+    s.check(said.status != 0 and "in the last 30 minutes" in said.err, f"a repair beside a lock: {said.out} {said.err}")
+    server.run(["rm", *left])  # instead of waiting: test_backup_locks covers the expiry
     before = dict(guest.writer.acknowledged)
     s.cluster.ask("backup", "now", guest.name, timeout=600)
     s.cluster.ask("vm", "restore", guest.name, "--as", "good", "--no-start", timeout=600)
@@ -114,9 +137,9 @@ def run(s: Scenario) -> None:
     s.cluster.ask("backup", "to", f"nfs://{server.address}/")
     s.cluster.ask("backup", "now", guest.name, timeout=600)
     write_new(guest, found["uid"])
-    lose_host(s, guest, server)
+    left = lose_host(s, guest, server)
     fill(s, guest, server, found["uid"])
-    flip(s, guest, server)
+    flip(s, guest, server, left)
     s.check_safety(len([backup for backup in s.cluster.read("/backups")["backups"] if backup["state"] == "done"]) == 4, "earlier backups are gone")
     s.say(server.run(["drover", "backup", "status"]).out)
 
