@@ -566,7 +566,7 @@ static const struct cli_command commands[] = {
      "\n"
      "  --copy-of HOST  Use the replica on this host.\n"
      "  --half-filled   Accept a replica whose resync was interrupted. It mixes old and new data, so\n"
-     "                  expect damaged files.\n"},
+     "                  expect damaged files. Also accept a failed disk, which may be incomplete.\n"},
     {"verify", run_verify, "Compare the replicas of a disk online",
      "usage: drover disk verify DISK\n"
      "\n"

@@ -21,6 +21,7 @@
 #include "consensus/raft/raft_folder.h"
 #include "consensus/raft/raft_segment.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/import/import.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
@@ -41,6 +42,14 @@ static bool would_discard_data(const Drover__TaskRecord *task)
                                            (task->type == TASK_TYPE(RECOVERY) && task->phase != TASK_PHASE(START)));
 }
 
+static int cancel_task(Drover__TaskRecord *task, uint64_t now_unix_ms)
+{
+    task->outcome = TASK_OUTCOME(CANCELLED);
+    task->run->ended_unix_ms = now_unix_ms;
+    record_free(TAKE(task->run->coded_problem));
+    return record_set_string(&task->run->problem, "the cluster was restored from a backup");
+}
+
 /* Each of these may have been undone or completed since the backup, and its data used. */
 static int stop_deletions(Drover__ClusterState *record, uint64_t now_unix_ms)
 {
@@ -55,29 +64,88 @@ static int stop_deletions(Drover__ClusterState *record, uint64_t now_unix_ms)
         }
     }
     for (size_t i = 0; rv == 0 && i < record->n_tasks; i++) {
-        Drover__TaskRecord *task = record->tasks[i];
-        if (would_discard_data(task)) {
-            task->outcome = TASK_OUTCOME(CANCELLED);
-            task->run->ended_unix_ms = now_unix_ms;
-            record_free(TAKE(task->run->coded_problem));
-            rv = record_set_string(&task->run->problem, "the cluster was restored from a backup");
-        }
+        rv = would_discard_data(record->tasks[i]) ? cancel_task(record->tasks[i], now_unix_ms) : 0;
     }
     return rv;
 }
 
-/* Initial data would overwrite what a guest has written since, and an upload that ends early deletes its disk. */
+static bool spec_has_disk(const Drover__VmSpec *spec, uint64_t disk_id)
+{
+    bool found = spec->vars_disk_id == disk_id;
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        found |= spec->disks[i]->disk_id == disk_id;
+    }
+    return found;
+}
+
+/* The VM is stopping for a rollback or a restore, or is in a live restore. */
+static bool is_recovering(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+{
+    bool found = vm->next_start != NULL && vm->next_start->back != NULL;
+    for (size_t i = 0; !found && i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (disk->vm_id == vm->vm_id) {
+            found = spec_has_disk(vm->spec, disk->disk_id) ? disk->backup != NULL && disk->backup->used
+                                                           : vm->next_start != NULL && disk->restored_uid[0] != '\0';
+        }
+    }
+    return found;
+}
+
+/* Only the administrator knows which disks hold the VM's newest data, so it stays stopped. */
+static int stop_recovery(Drover__ClusterState *record, Drover__VmRecord *vm, uint64_t now_unix_ms)
+{
+    record_free(TAKE(vm->next_start));
+    record_free(TAKE(vm->hold));
+    vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
+    for (size_t i = 0; i < record->n_disks; i++) {
+        Drover__DiskRecord *disk = record->disks[i];
+        if (disk->vm_id == vm->vm_id && !spec_has_disk(vm->spec, disk->disk_id)) {
+            disk->vm_id = 0;
+            disk->given_epoch = 0;
+        }
+    }
+    for (size_t i = 0; i < record->n_tasks; i++) {
+        Drover__TaskRecord *task = record->tasks[i];
+        if (task->task_id == vm->task_id && task_record_is_active(task) &&
+            (task->type == TASK_TYPE(RESTART) || task->type == TASK_TYPE(RECOVERY))) {
+            return cancel_task(task, now_unix_ms);
+        }
+    }
+    return 0;
+}
+
+/* The VM may have been cut over since. Retrying its import would overwrite its disks, and cancelling would delete them. */
+static void drop_imports(Drover__ClusterState *record)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < record->n_imports; i++) {
+        Drover__ImportRecord *import = record->imports[i];
+        if (!import_guards(import)) {
+            record->imports[kept++] = import;
+            continue;
+        }
+        for (size_t k = 0; k < record->n_disks; k++) {
+            Drover__DiskRecord *disk = record->disks[k];
+            disk->importing |= disk->vm_id == import->vm_id && disk->import_place != 0;
+        }
+        record_free(import);
+    }
+    record->n_imports = kept;
+}
+
+/* Initial data would overwrite what a guest has written since. */
 static int stop_filling(Drover__DiskRecord *disk, uint64_t now_unix_ms)
 {
-    bool fills = disk->image_id != 0 || disk->receiving || (disk->backup != NULL && !disk->backup->used);
-    if (!fills || disk->removing || disk->fault[0] != '\0') {
+    if (!disk_is_unfilled(disk) || disk->removing || disk->fault[0] != '\0') {
         return 0;
     }
-    record_free(TAKE(disk->task));
     if (disk->restore != NULL) {
         disk->restore->ended_unix_ms = now_unix_ms;
     }
-    return record_set_string(&disk->fault, "the cluster was restored from a backup, and the disk may hold newer data");
+    return record_set_string(&disk->fault,
+                             "the cluster was restored from a backup; if the disk was completed later, accept its "
+                             "data with 'drover disk choose-replica --half-filled'");
 }
 
 int state_restore_load(const void *data, size_t size, struct cluster_state **ret_state,
@@ -110,11 +178,17 @@ int state_restore_load(const void *data, size_t size, struct cluster_state **ret
     record->next_disk_id += record->next_disk_id != 0 ? GIVEN_SINCE : 0;
     uint64_t now_unix_ms = clock_wall_ms();
     rv = stop_deletions(record, now_unix_ms);
+    drop_imports(record);
+    for (size_t i = 0; rv == 0 && i < record->n_vms; i++) {
+        rv = is_recovering(record, record->vms[i]) ? stop_recovery(record, record->vms[i], now_unix_ms) : 0;
+    }
     for (size_t i = 0; rv == 0 && i < record->n_disks; i++) {
         const Drover__VmRecord *vm = cluster_state_vm(state, record->disks[i]->vm_id);
         disk_forget_sync(record->disks[i], vm != NULL ? vm->owner_host_id : 0);
         /* Its move may have completed since, so the move must neither overwrite nor delete it. */
         record->disks[i]->move_task_id = 0;
+        /* A task needs an in-sync replica, and an upload that ends early deletes its disk. */
+        record_free(TAKE(record->disks[i]->task));
         rv = stop_filling(record->disks[i], now_unix_ms);
         if (rv == 0 && record->disks[i]->shared != NULL) {
             rv = shared_disk_forget_grants(record->disks[i]->shared);

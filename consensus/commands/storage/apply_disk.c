@@ -11,12 +11,14 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "consensus/commands/backup/apply_backup.h"
+#include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/image/apply_image.h"
 #include "consensus/commands/pool/apply_grant.h"
 #include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_bin.h"
 #include "consensus/commands/storage/apply_snapshot.h"
@@ -41,6 +43,7 @@
 #define SIZE_BYTES_MAX       (UINT64_C(1) << 48)
 #define REPLICATED_BYTES_MAX (UINT64_C(16) << 40) /* limited by the space for DRBD's metadata (storage/volume.h) */
 #define NFS_BYTES_MAX        (UINT64_C(64) << 40) /* QCOW2_SIZE_MAX */
+#define ACCEPT_LEVEL         4u
 #define WHY_SIZE             240
 #define HOSTS_TEXT_SIZE      (DISK_COPIES_MAX * (STEP_NAME_SIZE + 8))
 
@@ -645,6 +648,36 @@ static bool is_retired(const Drover__DiskRecord *disk, const Drover__DiskCopy *c
            (copy->kept && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING));
 }
 
+/* A failed disk may be complete: a cluster restore marks each fill in its backup as failed. */
+static bool awaits_acceptance(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    return step->record->level >= ACCEPT_LEVEL && disk->task == NULL && disk->fault[0] != '\0';
+}
+
+static int accept_data(struct apply_step *step, const Drover__DiskRecord *before, bool half_filled)
+{
+    if (!half_filled) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "replica_incomplete",
+                           "disk '%s{disk}' is marked as failed, and may be incomplete: "
+                           "add --half-filled to accept its data",
+                           before->name);
+    }
+    Drover__DiskRecord *disk = step_disk_edit(step, before->disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    uint64_t image_id = disk->image_id;
+    step->result->result_id = disk->disk_id;
+    STEP_CLEAR_REASON(disk, fault);
+    disk->image_id = 0;
+    disk->receiving = false;
+    disk->importing = false;
+    apply_backup_lost_restore(step, disk);
+    record_free(disk->backup);
+    disk->backup = NULL;
+    return apply_image_release(step, image_id, disk->disk_id);
+}
+
 static int check_use(struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id, bool half_filled)
 {
     char name[STEP_NAME_SIZE];
@@ -672,7 +705,7 @@ static int check_use(struct apply_step *step, const Drover__DiskRecord *disk, ui
             "snapshot ('drover disk snapshots %s') or a backup, or add --half-filled to salvage the data",
             disk->name, name, disk->name);
     }
-    return disk_check_no_task(step, disk);
+    return awaits_acceptance(step, disk) ? 0 : disk_check_no_task(step, disk);
 }
 
 int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
@@ -681,8 +714,13 @@ int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
     if (before == NULL) {
         return DROVER_ENOTFOUND;
     }
+    bool accepts = awaits_acceptance(step, before);
+    if (accepts && before->shared != NULL) {
+        return accept_data(step, before, order->half_filled);
+    }
     int rv = disk_check_replicated(step, before);
     rv = rv != 0 ? rv : check_use(step, before, order->host_id, order->half_filled);
+    rv = rv == 0 && accepts ? accept_data(step, before, order->half_filled) : rv;
     if (rv != 0) {
         return rv;
     }

@@ -93,6 +93,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "cannot create the disk from its %s: %s",
                        disk->backup != NULL ? "backup"
                        : disk->receiving    ? "data"
+                       : disk->importing    ? "source VM"
                                             : "image",
                        REASON_TEXT(disk, fault));
         return "failed";

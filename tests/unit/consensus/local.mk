@@ -362,6 +362,8 @@ tests_unit_consensus_raft_test_raft_voters_LDADD = $(CONSENSUS_LIBS) $(UNIT_LIBS
 
 check_PROGRAMS += tests/unit/consensus/raft/test_state_restore
 tests_unit_consensus_raft_test_state_restore_SOURCES = tests/unit/consensus/raft/test_state_restore.c \
+	tests/unit/support/import_world.c tests/unit/support/import_world.h tests/unit/support/shared_world.c \
+	tests/unit/support/shared_world.h \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h tests/unit/consensus/raft/raft_cluster.c tests/unit/consensus/raft/raft_cluster.h
 tests_unit_consensus_raft_test_state_restore_LDADD = $(CONSENSUS_LIBS) $(UNIT_LIBS)

@@ -6,14 +6,18 @@
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "consensus/commands/cluster_state_load.h"
 #include "consensus/raft/state_restore.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/task/task_record.h"
 #include "tests/unit/support/disk_world.h"
 #include "tests/unit/consensus/raft/raft_cluster.h"
+#include "tests/unit/support/import_world.h"
+#include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
 static int setup(void **state)
@@ -118,6 +122,13 @@ static void restore(struct world *world)
     world->state = NULL;
     assert_int_equal(state_restore_load(saved.data, saved.size, &world->state, &err), 0);
     buffer_done(&saved);
+    /* Raft loads it as a snapshot, which checks the invariants. */
+    struct buffer snapshot = {0};
+    assert_int_equal(cluster_state_save(world->state, &snapshot), 0);
+    int rv = cluster_state_load(world->state, snapshot.data, snapshot.size, &err);
+    buffer_done(&snapshot);
+    assert_string_equal(err.text, "");
+    assert_int_equal(rv, 0);
 }
 
 static void pass_hours(struct world *world, unsigned hours)
@@ -265,7 +276,186 @@ static void test_a_disk_is_kept_whose_upload_may_have_completed(void **state)
     assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_OPERATOR));
     assert_false(disk_world_disk(world, order.disk_id)->removing);
     assert_string_not_equal(disk_world_disk(world, order.disk_id)->fault, "");
-    restore(world); /* the state is valid */
+}
+
+/* ---- work that may have been completed since the backup ---- */
+
+/* Declares `command`. */
+#define COMMAND(field, WHAT, order)                                                                                    \
+    Drover__Command command = DROVER__COMMAND__INIT;                                                                   \
+    command.what_case = DROVER__COMMAND__WHAT_##WHAT;                                                                  \
+    command.field = (order)
+
+static int accept_data(struct world *world, uint64_t disk_id)
+{
+    Drover__DiskUse order = DROVER__DISK_USE__INIT;
+    order.disk_id = disk_id;
+    order.host_id = 1;
+    order.half_filled = true;
+    COMMAND(disk_use, DISK_USE, &order);
+    return world_apply(world, &command);
+}
+
+static void assert_starts_only_when_accepted(struct world *world, uint64_t vm_id)
+{
+    uint64_t disk_id = world_vm(world, vm_id)->spec->disks[0]->disk_id;
+    assert_non_null(strstr(disk_world_disk(world, disk_id)->fault, "--half-filled"));
+    assert_done(world_wanted(world, vm_id, DROVER__VM_WANTED__VM_WANTED_RUNNING));
+    assert_refused(disk_world_use(world, disk_id, 1), DROVER_EWRONGSTATE);
+    assert_non_null(strstr(world->result.text, "--half-filled"));
+    assert_int_not_equal(world_assign(world, vm_id, 1), 0);
+    assert_done(accept_data(world, disk_id));
+    assert_string_equal(disk_world_disk(world, disk_id)->fault, "");
+    assert_done(world_assign(world, vm_id, 1));
+}
+
+/* On host 1, with disk 1. */
+static uint64_t make_running_vm(struct world *world)
+{
+    disk_world_hosts(world, 2);
+    (void)disk_world_whole(world, "web");
+    assert_done(disk_world_vm(world, "web", (const char *[]){"web"}, (uint64_t[]){0}, 1));
+    uint64_t vm_id = world->result.result_id;
+    assert_done(world_assign(world, vm_id, 1));
+    assert_done(world_started(world, vm_id, 1, 1));
+    return vm_id;
+}
+
+static void assert_stays_stopped(struct world *world, uint64_t vm_id)
+{
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    const Drover__VmRecord *vm = world_vm(world, vm_id);
+    assert_int_equal(task_record_find(record_of(world), vm->task_id)->outcome, TASK_OUTCOME(CANCELLED));
+    assert_int_equal(vm->wanted, DROVER__VM_WANTED__VM_WANTED_STOPPED);
+    assert_null(vm->next_start);
+    assert_int_equal(vm->spec->disks[0]->disk_id, 1);
+}
+
+static void test_a_backup_taken_during_an_export_can_be_restored(void **state)
+{
+    struct world *world = *state;
+    Drover__DiskTaskBegin order = DROVER__DISK_TASK_BEGIN__INIT;
+    disk_world_hosts(world, 2);
+    order.disk_id = disk_world_whole(world, "web");
+    order.kind = DROVER__DISK_TASK_KIND__DISK_TASK_KIND_EXPORT;
+    COMMAND(disk_task_begin, DISK_TASK_BEGIN, &order);
+    assert_done(world_apply(world, &command));
+    restore(world);
+    assert_done(disk_world_use(world, order.disk_id, 1));
+}
+
+static void test_an_import_is_not_resumed(void **state)
+{
+    struct world *world = *state;
+    Drover__ImportTake take = DROVER__IMPORT_TAKE__INIT;
+    import_world_hosts(world, 2);
+    uint64_t unwanted_id = import_world_vm(world, "mail", false);
+    take.vm_id = import_world_vm(world, "web", false);
+    take.host_id = 1;
+    COMMAND(import_take, IMPORT_TAKE, &take);
+    assert_done(world_apply(world, &command));
+    restore(world);
+    assert_starts_only_when_accepted(world, take.vm_id);
+    assert_refused(world_apply(world, &command), DROVER_ENOTFOUND);
+    uint64_t disk_id = world_vm(world, unwanted_id)->spec->disks[0]->disk_id;
+    assert_done(world_vm_delete(world, unwanted_id));
+    assert_done(disk_world_delete(world, disk_id));
+}
+
+static void test_the_rollback_of_a_running_vm_is_cancelled(void **state)
+{
+    struct world *world = *state;
+    Drover__VmRestart order = DROVER__VM_RESTART__INIT;
+    Drover__VmBack back = DROVER__VM_BACK__INIT;
+    back.vm_id = order.vm_id = make_running_vm(world);
+    COMMAND(vm_restart, VM_RESTART, &order);
+    assert_done(world_apply(world, &command));
+    restore(world);
+    assert_non_null(world_vm(world, order.vm_id)->next_start); /* a plain restart continues */
+    record_of(world)->vms[0]->next_start->back = record_copy(&back);
+    restore(world);
+    assert_stays_stopped(world, order.vm_id);
+}
+
+static void test_the_restore_of_a_running_vm_is_cancelled(void **state)
+{
+    struct world *world = *state;
+    Drover__VmRestart order = DROVER__VM_RESTART__INIT;
+    order.vm_id = make_running_vm(world);
+    uint64_t disk_id = disk_world_whole(world, "restored");
+    assert_int_equal(record_set_string(&record_of(world)->disks[1]->restored_uid, "0123456789abcdef"), 0);
+    order.spec = record_copy(world_vm(world, order.vm_id)->spec);
+    assert_int_equal(record_set_string(&order.spec->disks[0]->disk, "restored"), 0);
+    COMMAND(vm_restart, VM_RESTART, &order);
+    assert_done(world_apply(world, &command));
+    record_free(order.spec);
+    restore(world);
+    assert_stays_stopped(world, order.vm_id);
+    assert_int_equal(disk_world_disk(world, disk_id)->vm_id, 0);
+    assert_done(disk_world_use(world, disk_id, 2));
+}
+
+static void test_a_live_restore_is_not_resumed(void **state)
+{
+    struct world *world = *state;
+    Drover__DiskBackup backup = DROVER__DISK_BACKUP__INIT;
+    Drover__DiskTaskBegin order = DROVER__DISK_TASK_BEGIN__INIT;
+    uint64_t vm_id = make_running_vm(world);
+    backup.used = true;
+    record_of(world)->disks[0]->backup = record_copy(&backup);
+    order.disk_id = 1;
+    order.kind = DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE;
+    COMMAND(disk_task_begin, DISK_TASK_BEGIN, &order);
+    assert_done(world_apply(world, &command));
+    restore(world);
+    assert_null(disk_world_disk(world, 1)->task);
+    assert_int_equal(world_vm(world, vm_id)->wanted, DROVER__VM_WANTED__VM_WANTED_STOPPED);
+    assert_refused(accept_data(world, 1), DROVER_EINUSE);
+    assert_done(world_stopped(world, vm_id, 1, 1, false));
+    assert_starts_only_when_accepted(world, vm_id);
+}
+
+static void test_a_disk_in_a_shared_pool_can_be_accepted(void **state)
+{
+    struct world *world = *state;
+    Drover__DiskCreate order = DROVER__DISK_CREATE__INIT;
+    char name[] = "web", secret[] = "0123456789abcdef0123456789abcdef";
+    disk_world_hosts(world, 2);
+    (void)shared_world_pool(world, DROVER__POOL_KIND__POOL_KIND_NFS, DROVER__POOL_FENCING__POOL_FENCING_WORKS);
+    order.pool = record_of(world)->pools[record_of(world)->n_pools - 1]->name;
+    order.name = name;
+    order.secret = secret;
+    order.uid = secret + 16;
+    order.size_bytes = GIB;
+    order.receive = true;
+    COMMAND(disk_create, DISK_CREATE, &order);
+    assert_done(world_apply(world, &command));
+    assert_non_null(disk_world_disk(world, 1)->shared);
+    assert_refused(accept_data(world, 1), DROVER_EWRONGSTATE);
+    restore(world);
+    assert_refused(disk_world_use(world, 1, 1), DROVER_EWRONGSTATE);
+    assert_done(accept_data(world, 1));
+    assert_false(disk_is_unfilled(disk_world_disk(world, 1)));
+}
+
+static void test_a_disk_that_awaits_its_data_is_not_accepted(void **state)
+{
+    struct world *world = *state;
+    disk_world_hosts(world, 2);
+    uint64_t disk_id = disk_world_whole(world, "web");
+    record_of(world)->disks[0]->receiving = true;
+    assert_int_not_equal(accept_data(world, disk_id), 0);
+}
+
+static void test_no_disk_is_accepted_where_older_hosts_may_join(void **state)
+{
+    struct world *world = *state;
+    world->level = 3;
+    disk_world_hosts(world, 2);
+    uint64_t disk_id = disk_world_whole(world, "web");
+    record_of(world)->disks[0]->receiving = true;
+    restore(world);
+    assert_int_not_equal(accept_data(world, disk_id), 0);
 }
 
 int main(void)
@@ -282,6 +472,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_week_of_a_deleted_backup_begins_again, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_task_that_would_delete_a_vm_is_cancelled, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_is_kept_whose_upload_may_have_completed, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_backup_taken_during_an_export_can_be_restored, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_an_import_is_not_resumed, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_the_rollback_of_a_running_vm_is_cancelled, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_the_restore_of_a_running_vm_is_cancelled, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_live_restore_is_not_resumed, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_disk_in_a_shared_pool_can_be_accepted, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_disk_that_awaits_its_data_is_not_accepted, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_no_disk_is_accepted_where_older_hosts_may_join, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
