@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide")
 FRESH = SPOILS = True  # a cluster keeps its backup target after the NAS is gone
+LONG = True
 STORE_MIB, NEW_MIB = 160, 24
 # The NAS's own disk can stand still.
 MAKE = """set -e
@@ -58,7 +59,7 @@ def locks(guest: Guest, server: Host) -> list[str]:
 
 
 def stop_with_lock(s: Scenario, guest: Guest, server: Host, saver: Host) -> None:
-    """Stops restic while it holds a lock. The NAS keeps that file in its cache."""
+    """Stops restic while it holds a lock."""
     deadline = time.monotonic() + 60 * settings.slack()
     while True:
         s.check(time.monotonic() < deadline, "the backup takes no lock")
@@ -75,11 +76,11 @@ def lose_host(s: Scenario, guest: Guest, server: Host) -> list[str]:
     server.run("DM_DISABLE_UDEV=1 dmsetup suspend --noflush --nolockfs store")
     guest.host.run(f"drover backup now {guest.name} > /run/now 2>&1 &")
     wait_backup(s, "running", saver.name, 60)
+    s.check(guest.writer.wait_count(20, 60), "the VM waits for the NAS")
+    server.run("DM_DISABLE_UDEV=1 dmsetup resume store")
     stop_with_lock(s, guest, server, saver)
     left = locks(guest, server)
-    s.check(guest.writer.wait_count(20, 60), "the VM waits for the NAS")
     saver.power_cut()
-    server.run("DM_DISABLE_UDEV=1 dmsetup resume store")
     began = time.monotonic()
     wait_backup(s, "done", guest.host.name, 120 + 6 * s.lease_s)
     s.figure("lost_to_saved_s", time.monotonic() - began)
