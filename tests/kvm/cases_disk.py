@@ -2,6 +2,7 @@
 """Disks, with the guest that writes numbered blocks, flushes, says which are stable ("ack N"), and reads
 all back (tests/guests/block.c): nothing that it was told is ever lost, whatever happens to its VMM."""
 import os
+import pathlib
 import re
 import signal
 import struct
@@ -12,6 +13,7 @@ from process import LEASE, VMM, Vmm, boottime_ns, field, guest, wait_until
 
 BLOCK = 4096
 BLOCKS = 512
+BATCH = 16  # the guest waits for this many writes before it sends more
 
 
 def disk_make(folder, size=4 << 20):
@@ -111,24 +113,39 @@ def test_pauses_under_disk_load_lose_nothing(folder):
         assert_no_wrong(vm.text())
 
 
+def block_numbers(data: bytes) -> set[int]:
+    """The numbers of the guest's blocks in a raw or qcow2 image."""
+    return {struct.unpack_from("<Q", data, at)[0] for at in range(0, len(data) - BLOCK + 1, BLOCK)
+            if data[at:at + BLOCK] == data[at:at + 8] * (BLOCK // 8)} - {0}
+
+
+def assert_writes_end_with_the_lease(vm: Vmm, path: str) -> None:
+    """After the deadline, only the batch that is in flight may reach the disk, and it must do so before the VMM reports
+    that it is frozen. How long the kernel takes for that batch depends on the machine's load."""
+    client = vm.client()
+    for _ in range(3):
+        stood, deadline = vm.text(), 0
+        while acked(vm.text()) <= acked(stood):
+            # Renewed until something was written under it, however slow this machine is.
+            deadline = boottime_ns() + 500_000_000
+            assert client.order(LEASE, field(1, deadline), vm_id=7, epoch=1)[0] == 0
+            time.sleep(0.1)
+        time.sleep(max(0, deadline - boottime_ns()) / 1e9)
+        at_deadline = pathlib.Path(path).read_bytes()
+        wait_until(lambda: vm.command("status")["state"] == "frozen", 5, "the freeze")
+        written = os.stat(path).st_mtime_ns
+        time.sleep(0.1)
+        assert os.stat(path).st_mtime_ns == written, "the disk was written without a lease"
+        numbers = block_numbers(pathlib.Path(path).read_bytes())
+        assert acked(vm.text()) in numbers
+        late = {number // BATCH for number in numbers - block_numbers(at_deadline)}
+        assert len(late) <= 1, f"batches {sorted(late)} were written after the deadline"
+
+
 def test_lost_lease_stops_disk_writes_and_a_new_one_goes_on(folder):
     path = disk_make(folder)
     with Vmm(folder, guest("block"), "--disk", path, "--vm-id", "7", "--epoch", "1", "--ha") as vm:
-        client = vm.client()
-        for _ in range(3):
-            stood, deadline = vm.text(), 0
-            while acked(vm.text()) <= acked(stood):
-                # Renewed until something was written under it, however slow this machine is.
-                deadline = boottime_ns() + 500_000_000
-                assert client.order(LEASE, field(1, deadline), vm_id=7, epoch=1)[0] == 0
-                time.sleep(0.1)
-            wait_until(lambda: vm.command("status")["state"] == "frozen", 5, "the freeze")
-            written = os.stat(path).st_mtime_ns
-            time.sleep(0.1)
-            assert os.stat(path).st_mtime_ns == written, "the disk was written without a lease"
-            # mtime is wall time; the two clocks' difference is taken now.
-            offset = time.time_ns() - boottime_ns()
-            assert written - offset < deadline + 20_000_000, "the disk was written after the deadline"
+        assert_writes_end_with_the_lease(vm, path)
         assert_no_wrong(vm.text())
         assert_disk_holds(path, acked(vm.text()))
 

@@ -10,8 +10,8 @@ import signal
 import subprocess
 import time
 
-from cases_disk import BLOCKS, acked, assert_disk_holds, assert_no_wrong, refused
-from process import LEASE, SLOWER, Vmm, boottime_ns, field, guest, wait_until
+from cases_disk import BLOCKS, acked, assert_disk_holds, assert_no_wrong, assert_writes_end_with_the_lease, refused
+from process import LEASE, Vmm, boottime_ns, field, guest, wait_until
 
 DAEMON = "/usr/bin/qemu-storage-daemon"
 NEEDED = shutil.which("qemu-img") and os.path.exists(DAEMON)
@@ -194,19 +194,8 @@ def test_killed_daemon_is_replaced_and_nothing_is_lost(folder):
 def test_lost_lease_stops_a_daemons_writes(folder):
     path = image_make(folder)
     with Vmm(folder, guest("block"), "--disk", f"{path},format=qcow2", "--vm-id", "7", "--epoch", "1", "--ha") as vm:
-        client = vm.client()
-        for _ in range(3):
-            stood, deadline = vm.text(), 0
-            while acked(vm.text()) <= acked(stood):
-                deadline = boottime_ns() + 500_000_000
-                assert client.order(LEASE, field(1, deadline), vm_id=7, epoch=1)[0] == 0
-                time.sleep(0.1)
-            wait_until(lambda: vm.command("status")["state"] == "frozen", 5, "the freeze")
-            written = os.stat(path).st_mtime_ns
-            time.sleep(0.1)
-            assert os.stat(path).st_mtime_ns == written, "the disk was written without a lease"
-            offset = time.time_ns() - boottime_ns()
-            assert written - offset < deadline + 20_000_000 * SLOWER, "the disk was written after the deadline"
+        assert_writes_end_with_the_lease(vm, path)
+        written = os.stat(path).st_mtime_ns
         assert_no_wrong(vm.text())
         last = acked(vm.text())
         vm.command("quit")
