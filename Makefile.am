@@ -15,9 +15,10 @@ dist_check_SCRIPTS =
 noinst_DATA =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = autogen.sh LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
 # An archive has every tracked file, so that deploy/quickstart and deploy/check work from it. REVISION gives its packages
 # the version of that commit.
+# Automake passes DISTFILES in one shell argument, and the names of all sources exceed its 128 KiB.
+DISTFILES = $(DIST_COMMON)
 dist-hook:
 	@test -e $(srcdir)/.git || { echo "error: make dist needs a git checkout: run it in a clone" >&2; exit 1; }
 	bash -o pipefail -c "git -c safe.directory='*' -C $(srcdir) ls-files -z | tar -C $(srcdir) --null -T - -c | tar -C $(distdir) -x --skip-old-files"

@@ -51,7 +51,6 @@ backup/files/file_reader_init.c: backup/files/file-reader-init
 		echo '};'; \
 		echo 'const size_t file_reader_init_size = sizeof(file_reader_init);'; } > $@.new && mv $@.new $@
 CLEANFILES += backup/files/file_reader_init.c
-EXTRA_DIST += backup/files/file-reader-init
 backup_libbackup_a_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS) $(FUSE_CFLAGS) $(PROTOBUF_C_CFLAGS)
 
 bin_PROGRAMS += drover-backup

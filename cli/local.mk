@@ -160,7 +160,6 @@ endif
 bashcompletiondir = $(datadir)/bash-completion/completions
 bashcompletion_DATA = cli/completion/drover
 CLEANFILES += $(man_MANS) $(bashcompletion_DATA)
-EXTRA_DIST += cli/core/manual
 cli/drover.1: drover$(EXEEXT) cli/core/manual
 	$(AM_V_GEN)$(srcdir)/cli/core/manual page ./drover 1 > $@.new && mv $@.new $@
 cli/drover-vmm.1: drover-vmm$(EXEEXT) cli/core/manual
@@ -179,4 +178,3 @@ tests_tree_cli_parse_SOURCES = tests/tree/cli_parse.c cli/core/main.c
 tests_tree_cli_parse_CPPFLAGS = $(drover_CPPFLAGS)
 tests_tree_cli_parse_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=client_create,--wrap=isatty
 tests_tree_cli_parse_LDADD = $(drover_LDADD)
-EXTRA_DIST += tests/tree/test_manual

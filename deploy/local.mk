@@ -19,7 +19,6 @@ dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/promet
 # The manual keeps its directories, so that the links between its pages hold. Every page in them is installed.
 manualdir = $(docdir)/docs
 dist_manual_DATA = docs/known-issues.md docs/openapi.yaml
-EXTRA_DIST += $(MANUAL_DIRECTORIES) docs/images docs/make-samples
 install-data-local: install-ansible
 	$(INSTALL_DATA) -D $(srcdir)/deploy/needrestart.conf "$(DESTDIR)$(needrestart_conf)"
 	for directory in $(MANUAL_DIRECTORIES); do \
@@ -41,11 +40,5 @@ install-ansible:
 # Beside the page that names it.
 trialdir = $(docdir)
 dist_trial_SCRIPTS = deploy/windows-trial
-EXTRA_DIST += deploy/systemd deploy/udev deploy/check deploy/install-axe deploy/install-packages deploy/lib.sh deploy/lint \
-	deploy/quickstart deploy/quickstart.py deploy/web_relay.py deploy/packages deploy/checks deploy/debian-sources deploy/get-firmware deploy/make-repo deploy/make-witness-image deploy/debian \
-	deploy/needrestart.conf deploy/grub deploy/unpack-cloud-init deploy/ansible
 dist_check_SCRIPTS += tests/unit/deploy/test_check tests/unit/deploy/test_prometheus_rules tests/unit/deploy/test_terms
-EXTRA_DIST += tests/unit/deploy/test_check tests/unit/deploy/test_prometheus_rules
-# The installer ISO.
-EXTRA_DIST += deploy/make-iso installer
 dist_check_SCRIPTS += tests/unit/installer/test_answers

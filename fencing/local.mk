@@ -10,4 +10,3 @@ fencing_libfencing_a_SOURCES = \
 	fencing/watchdog_choice.c fencing/watchdog_choice.h \
 	fencing/watchdog_device.c fencing/watchdog_device.h
 fencing_libfencing_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
-EXTRA_DIST += docs/internals/timing.md

@@ -10,7 +10,6 @@ IMPORTER += importer/exported.py importer/reader/__init__.py importer/reader/__m
 	importer/reader/channel.py importer/reader/client.py importer/reader/disk.py importer/reader/files.py importer/reader/jail.py \
 	importer/reader/names.py importer/reader/package.py importer/reader/serve.py importer/reader/vmdk.py
 IMPORTER += importer/fit_cloud_init.py importer/smbios.py importer/pct.py importer/reader/vzdump.py
-EXTRA_DIST += $(IMPORTER) importer/pack
 bin_SCRIPTS += drover-import
 CLEANFILES += drover-import
 drover-import: $(IMPORTER) importer/pack

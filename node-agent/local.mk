@@ -542,7 +542,6 @@ noinst_PROGRAMS += node-agent/api/core/describe-api
 node_agent_api_core_describe_api_SOURCES = node-agent/api/core/describe_api.c
 node_agent_api_core_describe_api_CFLAGS = $(droverd_CFLAGS)
 node_agent_api_core_describe_api_LDADD = $(droverd_LDADD)
-EXTRA_DIST += node-agent/api/core/openapi
 .PHONY: openapi
 openapi: node-agent/api/core/describe-api$(EXEEXT)
 	$(srcdir)/node-agent/api/core/openapi node-agent/api/core/describe-api$(EXEEXT) $(srcdir)/docs/openapi.yaml

@@ -12,7 +12,6 @@ PROTO_C = $(PROTOS:.proto=.pb-c.c)
 PROTO_H = $(PROTOS:.proto=.pb-c.h)
 BUILT_SOURCES += $(PROTO_H)
 CLEANFILES += $(PROTO_C) $(PROTO_H)
-EXTRA_DIST += $(PROTOS)
 
 noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_C) $(PROTO_H)

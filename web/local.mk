@@ -45,7 +45,3 @@ nodist_node_agent_libagent_a_SOURCES = web/files.c
 web/files.c: $(WEB_FILES) web/pack web/manual.py $(MANUAL_DIRECTORIES) $(srcdir)/docs/*/*.md
 	$(AM_V_GEN)$(MKDIR_P) web && $(srcdir)/web/pack $(srcdir)/web $(WEB_FILES:web/%=%) --manual $(srcdir)/docs/*/*.md > $@.new && mv $@.new $@
 CLEANFILES += web/files.c
-EXTRA_DIST += $(WEB_FILES) web/pack web/manual.py web/vendor/README.md web/vendor/LICENSE.lean-qr web/vendor/LICENSE.preact web/vendor/LICENSE.xterm \
-	web/vendor/novnc/LICENSE.txt web/vendor/novnc/LICENSE.MPL-2.0 web/vendor/novnc/vendor/pako/LICENSE web/vendor/novnc/vendor/pako/README.md \
-	tests/web/run tests/web/page.py tests/web/cases_restore.py tests/web/emulated_reader.py tests/web/cases_company.py tests/web/cases_containers.py tests/web/cases_devices.py tests/web/cases_forms.py tests/web/cases_ova.py tests/web/cases_past.py tests/web/cases_hosts.py tests/web/cases_notices.py tests/web/cases_thousands.py \
-	tests/web/cases_all_pages.py tests/web/cases_audit_log.py tests/web/cases_everyday.py tests/web/cases_ip_forms.py tests/web/cases_ups_card.py tests/web/cases_several.py tests/web/cases_slow.py tests/web/cases_sites.py tests/web/cases_tabs.py tests/web/cases_trial.py tests/web/cases_trouble.py tests/web/cases_keyboard.py tests/web/cases_words.py

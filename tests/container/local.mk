@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 dist_check_SCRIPTS += tests/container/test_container
-EXTRA_DIST += tests/container/harness.py tests/container/cases_lease.py tests/container/cases_life.py tests/container/cases_migration.py
 
 check_PROGRAMS += tests/container/test_gate
 tests_container_test_gate_SOURCES = tests/container/test_gate.c tests/unit/support/unit.h

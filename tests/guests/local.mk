@@ -13,7 +13,6 @@ GUEST_LINK = -nostdlib -static -no-pie -Wl,--build-id=none -Wl,-z,max-page-size=
 GUEST_PARTS = tests/guests/start.S tests/guests/guest.c tests/guests/guest.h tests/guests/guest.lds
 noinst_DATA += $(TEST_GUESTS)
 CLEANFILES += $(TEST_GUESTS)
-EXTRA_DIST += $(GUEST_PARTS) $(TEST_GUESTS:.elf=.c)
 $(TEST_GUESTS): tests/guests/%.elf: tests/guests/%.c $(GUEST_PARTS)
 	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) $(GUEST_LINK) \
 	    -T $(top_srcdir)/tests/guests/guest.lds -o $@ $(top_srcdir)/tests/guests/start.S \
@@ -24,21 +23,14 @@ $(VIRTIO_GUESTS): tests/guests/virtio.c tests/guests/virtio.h tests/guests/pci.h
 tests/guests/disks.elf: GUEST_DISKS = $(top_srcdir)/tests/guests/disk_sata.c $(top_srcdir)/tests/guests/disk_virtio.c
 GUEST_DISK_PARTS = tests/guests/disk_driver.h tests/guests/disk_sata.c tests/guests/disk_virtio.c
 tests/guests/disks.elf: $(GUEST_DISK_PARTS)
-EXTRA_DIST += tests/guests/virtio.c tests/guests/virtio.h tests/guests/pci.h $(GUEST_DISK_PARTS)
-EXTRA_DIST += tests/kvm/cases_cdrom.py tests/kvm/cases_panic.py tests/kvm/cases_screen.py tests/kvm/viewer.py tests/kvm/cases_disk.py tests/kvm/cases_keep.py tests/kvm/cases_move.py tests/kvm/cases_storage.py tests/kvm/test_vmm tests/kvm/process.py tests/kvm/cases_input.py tests/kvm/cases_lease.py tests/kvm/cases_limits.py \
-	tests/kvm/suite.py tests/kvm/cases_machine.py tests/kvm/cases_generation.py tests/kvm/cases_plug.py
-EXTRA_DIST += tests/kvm/cases_cpu.py tests/kvm/cases_watchdog.py tests/kvm/late-writes tests/kvm/linux-guest
 
 noinst_PROGRAMS += tests/kvm/state
 tests_kvm_state_SOURCES = tests/kvm/state.c
 tests_kvm_state_LDADD = $(VMM_LIBS)
-EXTRA_DIST += tests/kvm/cases_sizes.py tests/kvm/cases_memory_failure.py tests/kvm/poison.py tests/kvm/cases_postcopy_poison.py tests/kvm/cases_state.py tests/kvm/cases_snapshot.py
-EXTRA_DIST += tests/kvm/cases_disk_thread.py tests/kvm/cases_frames.py
 
 # The two that need nothing of start.S.
 noinst_DATA += tests/guests/first.elf tests/guests/first.rom
 CLEANFILES += tests/guests/first.elf tests/guests/first.rom
-EXTRA_DIST += tests/guests/first.S
 tests/guests/first.elf: tests/guests/first.S tests/guests/guest.lds
 	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) $(GUEST_LINK) \
 	    -T $(top_srcdir)/tests/guests/guest.lds -o $@ $(top_srcdir)/tests/guests/first.S
@@ -49,7 +41,6 @@ tests/guests/first.rom: tests/guests/first.S
 # A UEFI application.
 noinst_DATA += tests/guests/sealed.efi tests/guests/sealed-on.efi
 CLEANFILES += tests/guests/sealed.efi tests/guests/sealed.o tests/guests/sealed-on.efi tests/guests/sealed-on.o
-EXTRA_DIST += tests/guests/sealed.c
 tests/guests/sealed-on.efi: SEALED_FLAGS = -DSTAYS_ON
 tests/guests/sealed.efi tests/guests/sealed-on.efi: tests/guests/sealed.c
 	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) -fpie -fno-ident $(SEALED_FLAGS) -c -o $(@:.efi=.o) $< && \
@@ -58,8 +49,6 @@ tests/guests/sealed.efi tests/guests/sealed-on.efi: tests/guests/sealed.c
 # A guest in the place of the firmware, for the comparison with QEMU.
 noinst_DATA += tests/guests/inventory.rom
 CLEANFILES += tests/guests/inventory.rom tests/guests/inventory.bin
-EXTRA_DIST += tests/guests/rom.S tests/kvm/test_qemu tests/kvm/qemu_differences.txt tests/kvm/differences.py \
-	tests/kvm/inventory.py tests/kvm/inventory_acpi.py
 tests/guests/inventory.rom: tests/guests/rom.S tests/guests/inventory.elf
 	$(AM_V_CC)objcopy --set-section-flags .bss=alloc,load,contents -O binary tests/guests/inventory.elf tests/guests/inventory.bin && \
 	    $(CC) $(GUEST_CFLAGS) -DGUEST='"tests/guests/inventory.bin"' -nostdlib -static -no-pie \
@@ -69,7 +58,6 @@ tests/guests/inventory.rom: tests/guests/rom.S tests/guests/inventory.elf
 noinst_PROGRAMS += tests/kvm/jail_probe
 tests_kvm_jail_probe_SOURCES = tests/kvm/jail_probe.c
 tests_kvm_jail_probe_LDADD = $(VMM_LIBS)
-EXTRA_DIST += tests/kvm/cases_jail.py
 # The same of its storage daemons.
 noinst_PROGRAMS += tests/lab/disk_tool
 tests_lab_disk_tool_SOURCES = tests/lab/disk_tool.c

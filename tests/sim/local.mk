@@ -26,7 +26,6 @@ tests_sim_sim_cluster_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(RAFT_CFLAGS)
 tests_sim_sim_cluster_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(RAFT_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS)
 dist_check_SCRIPTS += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules
-EXTRA_DIST += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules docs/internals/testing.md
 check_PROGRAMS += tests/sim/sim_disks
 tests_sim_sim_disks_SOURCES = tests/sim/disks/sim_disks.c tests/sim/disks/sim_disks.h tests/sim/disks/sim_disks_log.c \
 	tests/sim/disks/sim_disks_moves.c tests/sim/disks/sim_disks_sectors.c \
@@ -42,7 +41,6 @@ tests_sim_sim_years_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_sim_sim_years_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(RAFT_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 dist_check_SCRIPTS += tests/sim/test_year_rules
-EXTRA_DIST += tests/sim/test_year_rules
 check_PROGRAMS += tests/sim/sim_health
 tests_sim_sim_health_SOURCES = tests/sim/sim_health.c tests/unit/support/failing_world.c tests/unit/support/failing_world.h \
 	tests/unit/support/move_world.c tests/unit/support/move_world.h tests/unit/support/disk_world.c tests/unit/support/disk_world.h \
@@ -71,7 +69,6 @@ tests_sim_sim_standby_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_sim_sim_standby_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 dist_check_SCRIPTS += tests/sim/test_standby_rules
-EXTRA_DIST += tests/sim/test_standby_rules
 check_PROGRAMS += tests/sim/sim_pairs tests/sim/test_recovery
 PAIRS_WORLD = tests/sim/pairs/pairs.h tests/sim/pairs/pairs_api.c \
 	tests/sim/pairs/pairs_cluster.c tests/sim/pairs/pairs_storage.c tests/sim/pairs/pairs_vmm.c \

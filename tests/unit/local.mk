@@ -68,7 +68,3 @@ noinst_PROGRAMS += tests/golden/states
 tests_golden_states_SOURCES = tests/golden/states.c tests/golden/any_command.c tests/golden/any_command.h \
 	tests/unit/support/cluster_scribe.c tests/unit/support/cluster_scribe.h
 tests_golden_states_LDADD = $(CONSENSUS_LIBS)
-
-EXTRA_DIST += .clang-tidy docs/reference/api.md docs/how-to/backup.md docs/make-api-errors docs/make-api-fields docs/openapi.yaml \
-	tests/lint-exempt tests/sizes.txt
-EXTRA_DIST += tests/unit/support/free_address.h

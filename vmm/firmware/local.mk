@@ -13,4 +13,3 @@ vmm_libvmm_a_SOURCES += \
 	vmm/firmware/secure_keys.c vmm/firmware/secure_keys.h \
 	vmm/firmware/smbios.c vmm/firmware/smbios.h \
 	vmm/firmware/vars_store.c vmm/firmware/vars_store.h
-EXTRA_DIST += vmm/firmware/LICENSE.microsoft

@@ -41,7 +41,6 @@ dist_check_SCRIPTS += tests/unit/backup/test_backup_bucket tests/unit/backup/tes
 	tests/unit/backup/test_backup_disk tests/unit/backup/test_backup_full tests/unit/backup/test_backup_killed \
 	tests/unit/backup/test_backup_shared tests/unit/backup/test_file_paths tests/unit/backup/test_restore_held
 dist_check_SCRIPTS += tests/unit/backup/test_backup_busy tests/unit/backup/test_backup_ceph tests/unit/backup/test_backup_exits
-EXTRA_DIST += tests/unit/backup/thin_disk.py
 
 noinst_PROGRAMS += tests/unit/backup/file_pool
 tests_unit_backup_file_pool_SOURCES = backup/main.c tests/unit/backup/file_pool.c tests/unit/storage/thin_trees.c

@@ -76,4 +76,3 @@ tests_unit_cli_test_vm_windows_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
 tests_unit_cli_test_vm_windows_LDADD = $(drover_LDADD) $(UNIT_LIBS)
 
 dist_check_SCRIPTS += tests/unit/cli/test_check tests/unit/cli/test_commands tests/unit/cli/test_input tests/unit/cli/test_user_output tests/unit/cli/test_vm_container
-EXTRA_DIST += tests/unit/cli/backup_last.json

@@ -3,5 +3,3 @@ dist_check_SCRIPTS += tests/unit/importer/test_importer_files tests/unit/importe
 	tests/unit/importer/test_importer_fuzz tests/unit/importer/test_importer_proxmox tests/unit/importer/test_importer_write_through \
 	tests/unit/importer/test_importer_reader tests/unit/importer/test_importer_vsphere tests/unit/importer/test_importer_vcsim \
 	tests/unit/importer/test_importer_containers tests/unit/importer/test_importer_devices
-EXTRA_DIST += tests/unit/importer/importer_fixture.py tests/unit/importer/proxmox_fixture.py
-EXTRA_DIST += tests/unit/importer/reader_fixture.py tests/unit/importer/vcsim.go

@@ -13,7 +13,6 @@ tests_unit_storage_test_drbd_control_SOURCES = tests/unit/storage/test_drbd_cont
 tests_unit_storage_test_drbd_control_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=sysconf
 tests_unit_storage_test_drbd_control_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
-EXTRA_DIST += tests/unit/storage/drbd_requests.txt
 
 check_PROGRAMS += tests/unit/storage/test_drbd_metadata
 tests_unit_storage_test_drbd_metadata_SOURCES = tests/unit/storage/test_drbd_metadata.c \
@@ -61,4 +60,3 @@ tests_unit_storage_test_ceph_store_LDADD = storage/libstorage.a proto/libproto.a
 check_PROGRAMS += tests/unit/storage/test_ceph_monitors
 tests_unit_storage_test_ceph_monitors_SOURCES = tests/unit/storage/test_ceph_monitors.c tests/unit/support/unit.h
 tests_unit_storage_test_ceph_monitors_LDADD = $(tests_unit_storage_test_ceph_store_LDADD)
-EXTRA_DIST += tests/unit/storage/with-ceph

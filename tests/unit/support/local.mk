@@ -2,6 +2,3 @@
 check_PROGRAMS += tests/unit/support/test_memory_limit
 tests_unit_support_test_memory_limit_SOURCES = tests/unit/support/test_memory_limit.c tests/unit/support/unit.h
 tests_unit_support_test_memory_limit_LDADD = base/libbase.a $(UNIT_LIBS)
-
-EXTRA_DIST += tests/unit/support/golden.h
-EXTRA_DIST += tests/unit/support/late_report.h

@@ -398,5 +398,3 @@ check_PROGRAMS += tests/unit/vmm/virtio/test_virtio_vsock_state
 tests_unit_vmm_virtio_test_virtio_vsock_state_SOURCES = tests/unit/vmm/virtio/test_virtio_vsock_state.c \
 	$(VSOCK_TEST_SOURCES)
 tests_unit_vmm_virtio_test_virtio_vsock_state_LDADD = $(VIRTIO_TEST_LIBS)
-
-EXTRA_DIST += tests/unit/vmm/cpu/recorded_cpus.txt tests/unit/vmm/cpu/recorded_cpus_kvm.txt
