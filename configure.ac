@@ -39,6 +39,8 @@ AS_IF([test "x$enable_witness_only" = xyes], [with_rdma=no],
    PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4])
    PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
    PKG_CHECK_MODULES([FUSE], [fuse3 >= 3.12])
+   # The headers of libfuse 3.17 do not pass -Wpedantic.
+   FUSE_CFLAGS=$(echo " $FUSE_CFLAGS" | sed 's/ -I/ -isystem/g')
    PKG_CHECK_MODULES([LDAP], [ldap >= 2.5 lber])
    AC_CHECK_LIB([IPSec_MB], [alloc_mb_mgr], [LIBS="$LIBS -Wl,--push-state,--as-needed -lIPSec_MB -Wl,--pop-state"],
      [AC_MSG_ERROR([libIPSec_MB is missing: install libipsec-mb-dev])])
