@@ -47,7 +47,7 @@ int ebpf_load(enum bpf_prog_type type, const struct bpf_insn *program, size_t co
     union bpf_attr attr = {.prog_type = type,
                            .insns = (uintptr_t)program,
                            .insn_cnt = (uint32_t)count,
-                           .license = (uintptr_t) "Apache-2.0"};
+                           .license = (uintptr_t)"Apache-2.0"};
     (void)snprintf(attr.prog_name, sizeof(attr.prog_name), "%s", name);
     return ebpf_call(BPF_PROG_LOAD, &attr);
 }

@@ -18,10 +18,7 @@ struct wording {
     const char *frozen, *present;
 };
 
-#define TWIN(name)                                                                                                     \
-    {                                                                                                                  \
-        LEGACY_REFUSAL_##name, REFUSAL_##name                                                                          \
-    }
+#define TWIN(name) {LEGACY_REFUSAL_##name, REFUSAL_##name}
 
 #define REFUSAL_TWIN(number, name, ...) TWIN(name),
 #define REASON_TWIN(name, text)         {LEGACY_##name, text},

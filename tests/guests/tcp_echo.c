@@ -69,7 +69,7 @@ static uint16_t checksum(const struct frame *frame, size_t offset, uint32_t size
     }
     sum += size % 2 != 0 ? (uint32_t)bytes[size - 1] << 8 : 0;
     sum = (sum & 0xffff) + (sum >> 16);
-    return __builtin_bswap16((uint16_t) ~(sum + (sum >> 16)));
+    return __builtin_bswap16((uint16_t)~(sum + (sum >> 16)));
 }
 
 /* Turns a request into its reply, and returns the reply's size: 0 if there is none. */

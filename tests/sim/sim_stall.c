@@ -95,8 +95,8 @@ static void on_traffic(struct sim *sim, struct sim_event *event)
     unsigned leader = sim_raft_leader(sim, (unsigned)sim_random(sim, sim->host_count));
     if (leader != SIM_HOSTS_MAX && sim_agent_runs(sim, leader)) {
         Drover__Event note = DROVER__EVENT__INIT;
-        note.kind = (char *)(uintptr_t) "host.heard";
-        note.text = (char *)(uintptr_t) "traffic";
+        note.kind = (char *)(uintptr_t)"host.heard";
+        note.text = (char *)(uintptr_t)"traffic";
         Drover__EventAdd add = DROVER__EVENT_ADD__INIT;
         add.event = &note;
         Drover__Command command = DROVER__COMMAND__INIT;

@@ -108,9 +108,9 @@ static void ask_piece(struct agent_image_fetch *fetch)
     (void)snprintf(path, sizeof(path), "/api/v1/nodes/%s/file/data?name=%s&offset=%" PRIu64, host->name, image->sha256,
                    offset);
     Drover__ApiForward request = DROVER__API_FORWARD__INIT;
-    request.method = (char *)(uintptr_t) "GET";
+    request.method = (char *)(uintptr_t)"GET";
     request.path = path;
-    request.role = (char *)(uintptr_t) "admin";
+    request.role = (char *)(uintptr_t)"admin";
     request.host_id = fetch->source_id;
     if (propose_forward(fetch->images->propose, &request, clock_now_ms(), CHUNK_MS, on_piece, fetch) != 0) {
         failed(fetch, "too many transfers are in progress");

@@ -248,7 +248,7 @@ void api_audit_exec(const struct api_core *core, const char *by, const char *fro
     write_object("vm", vm_name, draft.object);
     find_source(from, draft.source);
     (void)snprintf(draft.request, sizeof(draft.request), "GET " API_PREFIX "vms/%s/exec", vm_name);
-    draft.audit.action = (char *)(uintptr_t) "vm.exec"; /* only read */
+    draft.audit.action = (char *)(uintptr_t)"vm.exec"; /* only read */
     draft.audit.object = draft.object;
     draft.audit.source = draft.source;
     draft.audit.request = draft.request;

@@ -243,7 +243,7 @@ static int read_item(const struct api_call *call, struct json_reader *reader, Dr
         item->site_id = standby->site_id;
         item->key = standby->key;
         if (standby_version_by_uid(standby, item->uid) == NULL) {
-            item->uid = (char *)(uintptr_t) ""; /* it may just have expired, so the task skips only this VM */
+            item->uid = (char *)(uintptr_t)""; /* it may just have expired, so the task skips only this VM */
         }
     }
     return rv;

@@ -15,9 +15,9 @@ static void give_agent(struct world *world, uint64_t host_id)
     Drover__HostPowerProven proven = DROVER__HOST_POWER_PROVEN__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
 
-    option.name = (char *)(uintptr_t) "ip";
-    option.value = (char *)(uintptr_t) "10.9.0.2";
-    power.agent = (char *)(uintptr_t) "fence_ipmilan";
+    option.name = (char *)(uintptr_t)"ip";
+    option.value = (char *)(uintptr_t)"10.9.0.2";
+    power.agent = (char *)(uintptr_t)"fence_ipmilan";
     power.options = options;
     power.n_options = 1;
     set.host_id = proven.host_id = host_id;
@@ -26,7 +26,7 @@ static void give_agent(struct world *world, uint64_t host_id)
     command.host_set_power = &set;
     assert_done(world_apply(world, &command));
     proven.set_index = world->index;
-    proven.proven_by = (char *)(uintptr_t) "it was switched off and on again";
+    proven.proven_by = (char *)(uintptr_t)"it was switched off and on again";
     command.what_case = DROVER__COMMAND__WHAT_HOST_POWER_PROVEN;
     command.host_power_proven = &proven;
     assert_done(world_apply(world, &command));
@@ -41,7 +41,7 @@ static void boots(struct world *world, const char *boot_id, const char *hardware
     up.boot_id = up.incarnation = (char *)(uintptr_t)boot_id;
     up.hardware = (char *)(uintptr_t)hardware;
     up.memory_bytes = 1024 * MIB;
-    up.version = (char *)(uintptr_t) "0.1.0";
+    up.version = (char *)(uintptr_t)"0.1.0";
     command.what_case = DROVER__COMMAND__WHAT_HOST_UP;
     command.host_up = &up;
     assert_done(world_apply(world, &command));

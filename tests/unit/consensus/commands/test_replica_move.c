@@ -614,7 +614,7 @@ static void test_a_source_that_cannot_take_its_snapshot_waits_for_a_user(void **
     command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_GONE;
     command.snapshot_gone = &gone;
     Drover__NotifyTarget target = DROVER__NOTIFY_TARGET__INIT;
-    target.mail_to = (char *)(uintptr_t) "admin@example.org";
+    target.mail_to = (char *)(uintptr_t)"admin@example.org";
     target.since_index = cluster_state_applied_index(world->state);
     for (unsigned i = 0; i < 3 * MOVE_SOURCE_ATTEMPTS; i++) {
         assert_int_equal(move_source_is_stalled(disk_world_disk(world, 1)), i >= MOVE_SOURCE_ATTEMPTS);
@@ -950,7 +950,7 @@ static void test_a_worn_pool_is_chosen_last(void **state)
     (void)with_vm(state);
     run_on(world, 1);
     add_fourth_host(world);
-    wear.key = wear.kind = wear.part = wear.text = wear.advice = (char *)(uintptr_t) "pool";
+    wear.key = wear.kind = wear.part = wear.text = wear.advice = (char *)(uintptr_t)"pool";
     health.host_id = 3;
     health.ailments = &list;
     command.what_case = DROVER__COMMAND__WHAT_HOST_HEALTH;

@@ -146,15 +146,15 @@ static void test_a_vm_never_starts_where_its_level_is_missing(void **state)
     struct error err = {0};
     Drover__VmRecord vm = DROVER__VM_RECORD__INIT;
     Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
-    spec.name = (char *)(uintptr_t) "new";
-    spec.cpu_model = (char *)(uintptr_t) "x86-64-v4";
+    spec.name = (char *)(uintptr_t)"new";
+    spec.cpu_model = (char *)(uintptr_t)"x86-64-v4";
     spec.memory_bytes = 128 * MIB;
     vm.spec = &spec;
     tells(world, 3, INTEL, 3, 0x07);
     assert_int_equal(placement_check(world->state, &view, &vm, 2, &err), 0);
     assert_int_equal(placement_check(world->state, &view, &vm, 3, &err), DROVER_EWRONGSTATE);
     assert_non_null(strstr(err.text, "CPU"));
-    spec.cpu_model = (char *)(uintptr_t) "x86-64-v3";
+    spec.cpu_model = (char *)(uintptr_t)"x86-64-v3";
     assert_int_equal(placement_check(world->state, &view, &vm, 3, &err), 0);
 }
 

@@ -22,10 +22,7 @@
 #include "tests/unit/container/unpack/unpack_fixture.h"
 #include "tests/unit/support/unit.h"
 
-#define SHELL                                                                                                          \
-    {                                                                                                                  \
-        "bin/sh", .text = "shell"                                                                                      \
-    }
+#define SHELL       {"bin/sh", .text = "shell"}
 #define LAYERS(...) ((const struct item *const[]){__VA_ARGS__, NULL})
 #define AMD64       "{\"os\":\"linux\",\"architecture\":\"amd64\"}"
 

@@ -85,13 +85,13 @@ static void test_where_the_host_says_that_it_listens_counts(void **state)
     struct port_rules expected = {0}, everywhere = {0};
     (void)state;
     setup_cluster(&c, "host1.example:7400", "10.0.0.1:7401");
-    c.host.listen = (char *)(uintptr_t) "10.0.0.1:7410";
+    c.host.listen = (char *)(uintptr_t)"10.0.0.1:7410";
     port_rules_add(&expected, "10.0.0.1", 7410, 7410);
     port_rules_add(&expected, "10.0.0.1", 7401, 7401);
     assert_rules(&c, &expected);
 
     setup_cluster(&c, "10.0.0.1:7400", "10.0.0.1:7401");
-    c.host.listen = (char *)(uintptr_t) "[::]:7400";
+    c.host.listen = (char *)(uintptr_t)"[::]:7400";
     port_rules_add(&everywhere, "::", 7400, 7400);
     port_rules_add(&everywhere, "10.0.0.1", 7400, 7400);
     port_rules_add(&everywhere, "10.0.0.1", 7401, 7401);

@@ -10,8 +10,8 @@
 
 #include "node-agent/guests/port_probe.h"
 
-static char *const addresses[] = {(char *)(uintptr_t) "fe80::1", (char *)(uintptr_t) "no address",
-                                  (char *)(uintptr_t) "127.0.0.1"};
+static char *const addresses[] = {(char *)(uintptr_t)"fe80::1", (char *)(uintptr_t)"no address",
+                                  (char *)(uintptr_t)"127.0.0.1"};
 
 /* A socket that has a port, and takes connections if it `listens`. */
 static int open_port(bool listens, uint16_t *ret_port)

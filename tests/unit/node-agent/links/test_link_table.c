@@ -24,8 +24,8 @@ static int setup(void **state)
     }
     drover__cluster_state__init(&world->record);
     drover__host_paths__init(&world->paths);
-    world->ips[0] = (char *)(uintptr_t) "10.1.0.1"; /* only read */
-    world->ips[1] = (char *)(uintptr_t) "10.9.0.1";
+    world->ips[0] = (char *)(uintptr_t)"10.1.0.1"; /* only read */
+    world->ips[1] = (char *)(uintptr_t)"10.9.0.1";
     world->paths.ips = world->ips;
     world->paths.n_ips = 2;
     for (unsigned i = 0; i < HOSTS; i++) {
@@ -58,7 +58,7 @@ static void tell(struct world *world, uint64_t host_id, uint64_t other_id, unsig
     link.network = card.network = network;
     link.heard = heard;
     link.round_trip_us = heard ? (uint32_t)(100 * host_id) : 0;
-    card.name = (char *)(uintptr_t) "eth0";
+    card.name = (char *)(uintptr_t)"eth0";
     card.mbits = host_id == 1 ? 10000 : 1000;
     told.links = &links;
     told.cards = &cards;

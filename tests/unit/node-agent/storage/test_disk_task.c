@@ -179,10 +179,10 @@ static void receive(struct world *world)
     Drover__Command command = DROVER__COMMAND__INIT;
 
     make_web(world);
-    create.name = (char *)(uintptr_t) "big";
+    create.name = (char *)(uintptr_t)"big";
     create.size_bytes = GIB;
     create.uid = (char *)(uintptr_t)new_uid;
-    create.secret = (char *)(uintptr_t) "0123456789abcdef0123456789abcdef";
+    create.secret = (char *)(uintptr_t)"0123456789abcdef0123456789abcdef";
     create.receive = true;
     command.what_case = DROVER__COMMAND__WHAT_DISK_CREATE;
     command.disk_create = &create;

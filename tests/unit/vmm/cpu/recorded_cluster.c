@@ -121,7 +121,7 @@ uint64_t recorded_vm_start(struct recorded_cluster *cluster, size_t member, cons
     spec.name = name;
     spec.memory_bytes = GUEST_BYTES;
     spec.cpus = 1;
-    spec.kernel = (char *)(uintptr_t) "/boot/vmlinuz";
+    spec.kernel = (char *)(uintptr_t)"/boot/vmlinuz";
     spec.cpu_model = (char *)(uintptr_t)model;
     Drover__VmCreate create = DROVER__VM_CREATE__INIT;
     create.spec = &spec;

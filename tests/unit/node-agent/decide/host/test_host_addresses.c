@@ -42,7 +42,7 @@ static int apply(struct host_fixture *f, uint64_t vm_id, uint64_t epoch, const c
     vm.n_addresses = 1;
     Drover__HostVmAddresses order = DROVER__HOST_VM_ADDRESSES__INIT;
     order.host_id = HOST_SELF;
-    order.incarnation = (char *)(uintptr_t) "run1";
+    order.incarnation = (char *)(uintptr_t)"run1";
     order.vms = vms;
     order.n_vms = 1;
     Drover__Command command = DROVER__COMMAND__INIT;

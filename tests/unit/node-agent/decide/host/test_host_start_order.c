@@ -50,7 +50,7 @@ static void tell_answer(struct host_fixture *f, uint64_t vm)
     Drover__VmAnswered word = f->answered;
     word.vm_id = vm;
     word.host_id = HOST_SELF;
-    word.incarnation = (char *)(uintptr_t) "run1";
+    word.incarnation = (char *)(uintptr_t)"run1";
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_VM_ANSWERED;
     command.vm_answered = &word;
