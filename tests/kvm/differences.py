@@ -7,6 +7,7 @@ import shlex
 from inventory_acpi import Fields
 
 Value = int | str
+WILDCARDS = {"*": ".*", "?": ".", "{": "(", ",": "|", "}": ")"}
 
 
 def show(value: Value) -> str:
@@ -47,8 +48,7 @@ def parse(text: str) -> list[Entry]:
         for line in lines:
             field, ours, theirs, *conditions = shlex.split(line)
             name, _, bits = field.partition("&")
-            pattern = re.sub(r"\[[^]]*]|.", lambda found: {"*": ".*", "?": ".", "{": "(", ",": "|", "}": ")"}.get(
-                found[0], found[0] if found[0].startswith("[") else re.escape(found[0])), name)
+            pattern = "".join(WILDCARDS.get(part, part if part.startswith("[") else re.escape(part)) for part in re.findall(r"\[[^]]*]|.", name))
             entries.append(Entry(line, re.compile(pattern), int(bits, 16) if bits else -1, ours, theirs, conditions))
     return entries
 

@@ -111,7 +111,7 @@ def connection(task: Task) -> tuple[str, dict[str, str]]:
     settings = {field: value.strip() if isinstance(value, str) else value
                 for field, value in (task.params.get(kind) or {}).items() if value is not None and field != "key"}
     if kind == "ceph":
-        settings["monitors"] = monitor_list(settings["monitors"])
+        settings["monitors"] = monitor_list(task.params["ceph"]["monitors"])
     if kind == "nfs":
         settings.update(server=bracketed(settings["server"]), path=settings["path"][:1] + settings["path"][1:].rstrip("/"))
     if "options" in settings:
