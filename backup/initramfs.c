@@ -135,6 +135,7 @@ static int add_libraries(struct initramfs *archive, const char *const programs[]
             rv = add_file(archive, path, path, err);
         }
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     (void)child_end(&child, said, sizeof(said)); /* it complains of programs without libraries */
     return rv;
 }
@@ -191,6 +192,7 @@ int initramfs_modules(struct initramfs *archive, const char *release, const char
             rv = add_file(archive, path, path, err);
         }
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     (void)child_end(&child, said, sizeof(said)); /* it complains of those that this kernel lacks */
     return rv != 0 ? rv : add_lists(archive, release, err);
 }

@@ -68,6 +68,7 @@ int repair_put_aside(const struct restic *restic, size_t *ret_count, struct erro
             *ret_count += rv == 0;
         }
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     int ended = child_end(&child, said, sizeof(said));
     if (rv == 0 && ended != 0) {
         said[strcspn(said, "\r\n")] = '\0';

@@ -112,6 +112,7 @@ static void take_times(struct save_order *order, char ret_name[REPOSITORY_NAME_S
     while (getline(&line, &size, run.child.output) > 0) {
         chunks_take_listed(disks->chunks, disks->count, line);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     if (restic_end(&run, &err) != 0) {
         (void)printf("reading all disks in full: %s\n", err.text);
         for (size_t i = 0; i < disks->count; i++) {
@@ -171,6 +172,7 @@ static int save_files(const struct save_order *order, const char *parent, const 
         }
         json_decref(said);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     cancel_forward_to(0);
     rv = rv != 0 ? rv : restic_end(&run, err);
     if (chunk_view_failure(view) != 0) {
