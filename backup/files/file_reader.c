@@ -213,6 +213,7 @@ static int talk_with(const struct file_reader_order *order, int data, struct err
     }
     struct talk *talk = calloc(1, sizeof(*talk));
     if (talk != NULL) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): error_set() in start() never returns 0 */
         *talk = (struct talk){.answer = {.write = write_out, .path = order->path}, .words = fileno(vmm.output), .data = data};
         file_reply_init(&talk->answer);
         rv = listen_to(talk, err);
