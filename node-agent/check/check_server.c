@@ -46,6 +46,7 @@ static void find_value(const struct check *check, const char *name, const char *
         after += strspn(after, " \t\"");
         (void)snprintf(ret_value, size, "%.*s", (int)strcspn(after, "\"\n"), after);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     if (file != NULL) {
         (void)fclose(file); /* only read */
     }

@@ -67,6 +67,7 @@ static bool is_named(const char *root, const char *file_name, const char *one, c
     while (file != NULL && !found && getline(&line, &size, file) > 0) {
         found = strstr(line, one) != NULL || strstr(line, other) != NULL;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
     return found;
 }
 
