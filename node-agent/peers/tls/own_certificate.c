@@ -210,6 +210,15 @@ static X509 *issuer_of(const struct found *found, X509 *certificate)
     return NULL;
 }
 
+/* Debian 13's OpenSSL loads such a certificate. Debian 12's does not, and clients reject it. */
+static bool has_weak_signature(X509 *certificate)
+{
+    enum { BITS_MIN = 112 }; /* OpenSSL's security level 2 */
+    int bits = 0;
+    return (X509_get_extension_flags(certificate) & EXFLAG_SS) == 0 &&
+           (X509_get_signature_info(certificate, NULL, NULL, &bits, NULL) != 1 || bits < BITS_MIN);
+}
+
 /* As the server will load it: also refuses what browsers would, as keys that are too short. */
 static int check_server(const struct found *found, X509 *leaf, struct error *err)
 {
@@ -219,9 +228,15 @@ static int check_server(const struct found *found, X509 *leaf, struct error *err
                          "the certificate is not valid for servers: get one for 'TLS web server authentication'");
     }
     bool good = context != NULL && SSL_CTX_use_certificate(context, leaf) == 1 && SSL_CTX_use_PrivateKey(context, found->key) == 1;
+    bool weak = has_weak_signature(leaf);
     int left = sk_X509_num(found->certificates); /* they may have signed each other */
     for (X509 *at = issuer_of(found, leaf); good && at != NULL && left > 0; at = issuer_of(found, at), left--) {
         good = SSL_CTX_add1_chain_cert(context, at) == 1;
+        weak |= has_weak_signature(at);
+    }
+    if (weak) {
+        return error_set(err, DROVER_EBADINPUT,
+                         "a certificate of the chain has a weak signature: have it signed with SHA-256 or stronger");
     }
     if (!good) {
         const char *reason = ERR_reason_error_string(ERR_peek_last_error());
