@@ -54,6 +54,14 @@ static void run(const char *line)
     assert_int_equal(status, 0);
 }
 
+/* Debian 13's thin_restore trusts `mapped`. Its width is fixed, so that the tag can be rewritten. */
+static void write_device_tag(FILE *file, unsigned volume, unsigned mapped)
+{
+    (void)fprintf(
+        file, "<device dev_id=\"%u\" mapped_blocks=\"%09u\" transaction=\"0\" creation_time=\"0\" snap_time=\"0\">\n",
+        volume, mapped);
+}
+
 /* The first two volumes have the same, but for each `apart`th stretch. The others have one chunk, each its own. */
 static struct thin_trees restore(unsigned volumes, unsigned chunks, unsigned apart)
 {
@@ -63,9 +71,9 @@ static struct thin_trees restore(unsigned volumes, unsigned chunks, unsigned apa
                 "nr_data_blocks=\"1000000\">\n",
                 file);
     for (unsigned volume = 1; volume <= volumes; volume++) {
-        (void)fprintf(
-            file, "<device dev_id=\"%u\" mapped_blocks=\"1\" transaction=\"0\" creation_time=\"0\" snap_time=\"0\">\n",
-            volume);
+        long start = ftell(file);
+        unsigned mapped = 0;
+        write_device_tag(file, volume, 0);
         standby_seed(1);
         for (unsigned at = 3, i = 1; at < (volume <= 2 ? chunks : 4); i++) {
             unsigned length = 1 + (unsigned)standby_random(40),
@@ -75,9 +83,13 @@ static struct thin_trees restore(unsigned volumes, unsigned chunks, unsigned apa
                 (void)fprintf(
                     file, "<range_mapping origin_begin=\"%u\" data_begin=\"%u\" length=\"%u\" time=\"%u\"/>\n", at,
                     volume > 2 ? 500000 + volume : at + differs * volume * CHUNKS, volume > 2 ? 1 : length, volume % 9);
+                mapped += volume > 2 ? 1 : length;
             }
             at += length + (at > chunks / 2 ? gap : gap % 3);
         }
+        assert_int_equal(fseek(file, start, SEEK_SET), 0);
+        write_device_tag(file, volume, mapped);
+        assert_int_equal(fseek(file, 0, SEEK_END), 0);
         (void)fputs("</device>\n", file);
     }
     (void)fputs("</superblock>\n", file);
