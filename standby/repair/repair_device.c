@@ -49,6 +49,7 @@ int repair_device_open(struct repair_device *device, const Drover__RepairView *v
     bool small = ioctl(device->volume.fd, BLKPBSZGET, &sector_bytes) == 0 && sector_bytes == LOST_SECTOR_BYTES;
     device->reader =
         (struct repair_reader){read_volume, &device->volume, small ? LOST_SECTOR_BYTES : EXTENTS_BLOCK, drives_answer};
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): pool_open() has set ops */
     device->chunk_bytes = pool->ops->chunk_bytes(pool);
     return 0;
 }
