@@ -38,7 +38,7 @@ static struct raft_entry copy_of(const struct raft_entry *entry)
 
 static void store(struct sim_disk *disk, const struct raft_entry entries[], size_t count)
 {
-    disk->entries = realloc(disk->entries, (disk->count + count + 1) * sizeof(*disk->entries));
+    disk->entries = reallocarray(disk->entries, disk->count + count + 1, sizeof(*disk->entries));
     CHECK(disk->entries != NULL);
     for (size_t i = 0; i < count; i++) {
         disk->entries[disk->count++] = copy_of(&entries[i]);

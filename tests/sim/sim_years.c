@@ -183,7 +183,7 @@ static bool stamp(struct years *years)
     while (years->world.index + 2 >= years->at_size) {
         size_t before = years->at_size;
         years->at_size = years->at_size * 2 + 1024;
-        years->at_ms = realloc(years->at_ms, years->at_size * sizeof(*years->at_ms));
+        years->at_ms = reallocarray(years->at_ms, years->at_size, sizeof(*years->at_ms));
         CHECK(years->at_ms != NULL);
         memset(years->at_ms + before, 0, (years->at_size - before) * sizeof(*years->at_ms));
     }

@@ -155,7 +155,7 @@ static void note_moment(struct site *site, const struct snapshot_task *task)
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__VmRecord *vm = world_vm(&site->world, record->disks[i]->vm_id);
         if (vm != NULL && strcmp(record->disks[i]->uid, task->order.volumes[0].disk_uid) == 0) {
-            sites->moments = realloc(sites->moments, (sites->moment_count + 1) * sizeof(*sites->moments));
+            sites->moments = reallocarray(sites->moments, sites->moment_count + 1, sizeof(*sites->moments));
             CHECK(sites->moments != NULL);
             struct sites_moment *moment = &sites->moments[sites->moment_count++];
             *moment = (struct sites_moment){.content = sites_vm_content(site, vm->spec), .at_ms = sites->now_ms};
