@@ -46,6 +46,7 @@ class Pair:
         self.runs: list[Run] = []
         self.undone = False
         self.failovers = 0
+        self.cancels_migration = self.second is SECOND["cancel"]  # that of web
 
     def start(self, operation: Operation) -> Run:
         world, client = self.world, None
@@ -53,6 +54,7 @@ class Pair:
             operation.failure(world)
         else:
             tasks = [task["id"] for task in world.tasks()] if "{task}" in operation.line else []
+            self.cancels_migration |= bool(tasks) and tasks[0].startswith(f"migration-{VMS.index('web') + 1}-")
             client = Client(world, world.via, operation.line.format(work=world.work, guest=world.guest, task=[*tasks, "drain-1"][0]))
             world.clients.append(client)
         self.runs.append(Run(operation, client, self.second is SECOND["client_dies"]))
@@ -142,7 +144,7 @@ class Pair:
 
     def is_blocked(self, host: str, facts: Facts) -> bool:
         guests = [vm for vm in VMS if facts[vm] != "off" and facts[f"{vm}.host"] == host]
-        was_cancelled = self.second is SECOND["cancel"] and self.runs[1].counts  # so web is to stay
+        was_cancelled = self.cancels_migration and self.runs[1].counts  # so web is to stay
         return bool(guests) and not any(self.has_place(vm, facts) and not (vm == "web" and was_cancelled) for vm in guests)
 
     def is_in_maintenance(self, facts: Facts) -> bool:
