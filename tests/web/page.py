@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(TOP, "tests/agent"))
 try:
     from selenium import webdriver
     from selenium.common.exceptions import WebDriverException
+    from selenium.webdriver.chrome.service import Service as ChromeService
     from selenium.webdriver.common.by import By
     from selenium.webdriver.common.keys import Keys
     from selenium.webdriver.firefox.service import Service as FirefoxService
@@ -64,7 +65,7 @@ def start_chromium() -> webdriver.Chrome:
                  "--window-size=1400,900"):
         options.add_argument(word)
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    return webdriver.Chrome(options=options)
+    return webdriver.Chrome(options=options, service=ChromeService("/usr/bin/chromedriver"))
 
 
 def new_chromium(downloads: str) -> webdriver.Chrome:

@@ -163,6 +163,7 @@ static void clean_file(const char *from, const char *to, size_t piece, struct ta
         assert_int_equal(tar_clean_feed(clean, data, got), 0);
     }
     assert_true(clean->over);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): a failed assertion does not return */
     assert_int_equal(fwrite(out.data, 1, out.size, file), out.size);
     (void)fclose(in);
     assert_int_equal(fclose(file), 0);

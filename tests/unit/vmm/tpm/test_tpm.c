@@ -327,6 +327,7 @@ static void test_state_of_1c5d3d25_has_its_nv_index(void **state)
     FILE *from = fopen(golden_path("1c5d3d25", "vars.tpm", path), "re"), *to = fopen(place.file, "we");
     assert_true(from != NULL && to != NULL);
     size_t size = fread(bytes, 1, sizeof(bytes), from);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): a failed assertion does not return */
     assert_true(fwrite(bytes, 1, size, to) == size && fclose(to) == 0 && fclose(from) == 0);
     struct vm *vm = machine(&place, false);
     assert_int_equal(ask(vm, STARTUP), 0);
