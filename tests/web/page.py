@@ -4,6 +4,7 @@ import atexit
 import contextlib
 import json
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -56,7 +57,7 @@ def new_firefox(downloads: str) -> webdriver.Firefox:
     if downloads:
         options.set_preference("browser.download.folderList", 2)
         options.set_preference("browser.download.dir", downloads)
-    return webdriver.Firefox(options=options, service=FirefoxService(log_path=os.devnull))
+    return webdriver.Firefox(options=options, service=FirefoxService(shutil.which("geckodriver") or "geckodriver", log_path=os.devnull))
 
 
 def start_chromium() -> webdriver.Chrome:
