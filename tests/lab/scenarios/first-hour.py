@@ -30,9 +30,9 @@ systemctl stop droverd
 ip link del drover0
 sed -i /^bridge/d /etc/drover/droverd.conf
 mkdir -p /etc/systemd/network
-# Lab hosts have no udev, for which systemd-networkd would wait if it could write to /sys.
+# Lab hosts have no udev, for which systemd-networkd would wait if it could write to /sys. systemd 257 ignores ReadOnlyPaths for it.
 mkdir -p /etc/systemd/system/systemd-networkd.service.d
-printf '[Service]\\nReadOnlyPaths=/sys\\n' > /etc/systemd/system/systemd-networkd.service.d/lab.conf
+printf '[Service]\\nBindReadOnlyPaths=/sys\\n' > /etc/systemd/system/systemd-networkd.service.d/lab.conf
 systemctl daemon-reload
 printf '[Match]\\nName=eth0\\n\\n[Network]\\nAddress={address}/24\\n' > /etc/systemd/network/eth0.network
 systemctl start systemd-networkd droverd
