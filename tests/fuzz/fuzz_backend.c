@@ -226,6 +226,13 @@ const struct storage_ops fuzz_backend_ops = {.start = backend_start,
 
 /* ---- what it hears -------------------------------------------------------- */
 
+static void ring_map(struct fuzz_backend *backend, int fd)
+{
+    CHECK(backend->ring == NULL);
+    backend->ring = mmap(NULL, VHOST_RING_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    CHECK(backend->ring != MAP_FAILED);
+}
+
 static void fds_take(struct fuzz_backend *backend, uint32_t request,
                      const struct msghdr *message)
 {
@@ -240,11 +247,7 @@ static void fds_take(struct fuzz_backend *backend, uint32_t request,
     CHECK(count >= 1 && count <= FDS_MAX);
     memcpy(fds, CMSG_DATA(control), count * sizeof(int));
     if (request == SET_MEM_TABLE && backend->ring == NULL) {
-        void *ring = mmap(NULL, VHOST_RING_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED,
-                          fds[0], 0); /* the ring's file comes first */
-
-        CHECK(ring != MAP_FAILED);
-        backend->ring = ring;
+        ring_map(backend, fds[0]); /* the ring's file comes first */
     } else if (request == SET_VRING_CALL) {
         fd_set_to(&backend->call_fd, dup(fds[0]));
     } else if (request == SET_VRING_KICK) {
@@ -333,24 +336,65 @@ static void used_add(struct fuzz_backend *backend, uint32_t head)
     __atomic_store_n((uint16_t *)(void *)(used + 2), backend->used, __ATOMIC_RELEASE);
 }
 
+static bool avail_take(struct fuzz_backend *backend, uint16_t *ret_head)
+{
+    if (backend->ring == NULL || memcmp(backend->ring + VHOST_RING_AVAIL + 2, &backend->seen, 2) == 0) {
+        return false;
+    }
+    memcpy(ret_head, backend->ring + VHOST_RING_AVAIL + 4 + 2u * (backend->seen++ % VHOST_RING_SIZE), 2);
+    return true;
+}
+
+static void complete(struct fuzz_backend *backend, uint16_t head, uint8_t status)
+{
+    uint8_t *at;
+
+    if (status_find(backend, head, &at)) {
+        *at = status;
+    }
+    used_add(backend, head);
+}
+
 void fuzz_backend_serve(struct fuzz_backend *backend, unsigned count, uint8_t status)
 {
-    lock(backend);
-    for (unsigned i = 0; i < count && backend->ring != NULL; i++) {
-        const uint8_t *avail = backend->ring + VHOST_RING_AVAIL;
-        uint8_t *at;
-        uint16_t index, head;
+    uint16_t head;
 
-        memcpy(&index, avail + 2, 2);
-        if (index == backend->seen) {
-            break;
-        }
-        memcpy(&head, avail + 4 + 2u * (backend->seen++ % VHOST_RING_SIZE), 2);
-        if (status_find(backend, head, &at)) {
-            *at = status;
-        }
-        used_add(backend, head);
+    lock(backend);
+    for (unsigned i = 0; i < count && avail_take(backend, &head); i++) {
+        complete(backend, head, status);
     }
+    call(backend);
+    unlock(backend);
+}
+
+void fuzz_backend_adopt(struct fuzz_backend *backend, int ring_fd, int call_fd)
+{
+    lock(backend);
+    ring_map(backend, ring_fd);
+    fd_set_to(&backend->call_fd, dup(call_fd));
+    unlock(backend);
+}
+
+bool fuzz_backend_take(struct fuzz_backend *backend, struct fuzz_backend_request *ret_request)
+{
+    lock(backend);
+    bool found = avail_take(backend, &ret_request->head);
+    if (found) {
+        unsigned slot = ret_request->head % VHOST_RING_SIZE;
+        const uint8_t *header = backend->ring + VHOST_RING_SLOTS + 64u * slot;
+
+        memcpy(&ret_request->type, header, 4);
+        memcpy(&ret_request->gpa, backend->ring + VHOST_RING_TABLES + 4096u * slot + 16, 8);
+        memcpy(&ret_request->sector, header + (ret_request->gpa >= VHOST_RING_ADDRESS ? 16 : 8), 8);
+    }
+    unlock(backend);
+    return found;
+}
+
+void fuzz_backend_complete(struct fuzz_backend *backend, uint16_t head, uint8_t status)
+{
+    lock(backend);
+    complete(backend, head, status);
     call(backend);
     unlock(backend);
 }

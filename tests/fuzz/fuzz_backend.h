@@ -8,11 +8,19 @@
 #ifndef DROVER_TESTS_FUZZ_BACKEND_H
 #define DROVER_TESTS_FUZZ_BACKEND_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "vmm/storage/storage.h"
 
 struct fuzz_backend;
+
+struct fuzz_backend_request {
+    uint16_t head;
+    uint32_t type;
+    uint64_t sector;
+    uint64_t gpa; /* of the first data segment */
+};
 
 /*
  * How it behaves from its next opening on, all zeros: well.
@@ -36,6 +44,11 @@ void fuzz_backend_conduct_set(struct fuzz_backend *backend,
 void fuzz_backend_look(struct fuzz_backend *backend);
 /* Answers up to `count` requests, oldest first. */
 void fuzz_backend_serve(struct fuzz_backend *backend, unsigned count, uint8_t status);
+/* Serves a ring without a handshake. Borrows both descriptors. */
+void fuzz_backend_adopt(struct fuzz_backend *backend, int ring_fd, int call_fd);
+/* Takes the next request, so that the caller can complete requests in any order. False: there is none. */
+bool fuzz_backend_take(struct fuzz_backend *backend, struct fuzz_backend_request *ret_request);
+void fuzz_backend_complete(struct fuzz_backend *backend, uint16_t head, uint8_t status);
 void fuzz_backend_hang_up(struct fuzz_backend *backend);
 /* Writes a byte anywhere into the ring's memory, and calls. */
 void fuzz_backend_scribble(struct fuzz_backend *backend, uint32_t offset, uint8_t value);

@@ -7,7 +7,7 @@
  * first bytes say what disk it is; then orders follow, one byte each and its arguments.
  * What must hold: no crash, each error has its line, and once the back end is gone the
  * disk can be drained.
- * fuzz-sources: tests/fuzz/fuzz_clock.c tests/fuzz/fuzz_backend.c
+ * fuzz-sources: tests/fuzz/fuzz_clock.c tests/fuzz/fuzz_backend.c tests/fuzz/fuzz_block_guest.c
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "tests/fuzz/fuzz_backend.h"
+#include "tests/fuzz/fuzz_block_guest.h"
 #include "tests/fuzz/fuzz_clock.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/unit/vmm/virtio/virtio_driver.h"
@@ -29,11 +30,7 @@
 #include "vmm/virtio/block/block_vhost.h"
 #include "vmm/virtio/block/virtio_block.h"
 
-#define ORDERS_MAX   120
-#define SEGMENTS_MAX 200
-#define HEADER_GPA   DRIVER_DATA_GPA
-#define STATUS_GPA   (DRIVER_DATA_GPA + 0x8000u)
-#define PAYLOAD_GPA  0x200000u
+#define ORDERS_MAX 120
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -41,9 +38,8 @@ struct target {
     struct vm *vm;
     struct device *device;
     struct virtio_block *block;
-    struct driver driver;
+    struct fuzz_block_guest guest;
     struct fuzz_backend *backend;
-    unsigned headers;
 };
 
 /* ---- waiting -------------------------------------------------------------- */
@@ -86,116 +82,6 @@ static void quiet(struct target *target)
     if (!drained(target)) {
         fuzz_backend_hang_up(target->backend);
         CHECK(drained(target) || drained(target) || drained(target));
-    }
-}
-
-/* ---- the guest ------------------------------------------------------------ */
-
-static void start(struct target *target, struct input *input)
-{
-    uint8_t shape = (uint8_t)take(input, 1);
-    uint64_t features = driver_features(&target->driver);
-
-    features &= (shape & 1) != 0 ? ~BLOCK_FEATURE_FLUSH : ~UINT64_C(0);
-    features &= (shape & 2) != 0 ? ~DRIVER_F_EVENT_IDX : ~UINT64_C(0);
-    (void)driver_start(&target->driver, features, target->block->virtio.queue_count,
-                       (uint16_t)(16u << (shape >> 2) % 5));
-}
-
-/* One request: mostly what a driver would ask for. */
-static void request_add(struct target *target, struct input *input)
-{
-    static const uint8_t types[] = {0, 1, 4, 13, 11, 8, 0, 1};
-    static struct driver_buffer buffers[SEGMENTS_MAX + 2];
-    unsigned queue = take(input, 1) % target->block->virtio.queue_count;
-    uint8_t kind = (uint8_t)take(input, 1);
-    uint8_t shape = (uint8_t)take(input, 1);
-    uint32_t type = (kind & 0x80) != 0 ? kind : types[kind % 8];
-    bool writes = type == 0 || type == 8;
-    unsigned limit = target->driver.queues[queue].size;
-    unsigned segments = type == 4 ? 0 : 1 + (shape & 7) * (shape & 7) * 4;
-    uint32_t size = (shape & 0x80) != 0 ? (shape & 0x60u) << 14 : 512;
-    uint64_t header_gpa = HEADER_GPA + 64u * (target->headers++ % 256);
-    uint8_t header[32] = {0};
-
-    if (limit < 3) {
-        return;
-    }
-    segments = segments > limit - 2 ? limit - 2 : segments;
-    segments = segments > SEGMENTS_MAX ? SEGMENTS_MAX : segments;
-    memcpy(header, &type, 4);
-    header[8] = (uint8_t)take(input, 1);
-    header[10] = (shape & 0x18) == 0x18 ? 0xff : 0; /* beyond the disk's end */
-    if (type == 11 || type == 13) {                 /* a range, behind the header */
-        memcpy(header + 16, header + 8, 8);
-        header[24] = (uint8_t)take(input, 1);
-        header[25] = (uint8_t)take(input, 1);
-        header[28] = kind >> 5 & 1;
-        segments = 1;
-    }
-    driver_memory_write(&target->driver, header_gpa, header, sizeof(header));
-    buffers[0] = (struct driver_buffer){header_gpa, 16};
-    for (unsigned i = 0; i < segments; i++) {
-        buffers[1 + i] = (struct driver_buffer){PAYLOAD_GPA + 512u * i, size};
-    }
-    if (type == 11 || type == 13) {
-        buffers[1] = (struct driver_buffer){header_gpa + 16, 16};
-    }
-    buffers[1 + segments] = (struct driver_buffer){STATUS_GPA + target->headers % 256, 1};
-    (void)driver_add(&target->driver, queue, buffers, writes ? 1 : 1 + segments,
-                     writes ? 1 + segments : 1);
-    if ((shape & 0x08) == 0) {
-        driver_kick(&target->driver, queue);
-    }
-}
-
-/* Many at once: more than the ring to the back end has room for. */
-static void requests_add(struct target *target, struct input *input)
-{
-    struct input again = *input;
-    unsigned count = 1 + take(input, 1);
-
-    again = *input;
-    for (unsigned i = 0; i < count; i++) {
-        *input = again;
-        request_add(target, input);
-    }
-}
-
-static void scribble(struct target *target, struct input *input)
-{
-    uint64_t gpa = DRIVER_RINGS_GPA + take(input, 3) % 0x20000;
-    uint32_t value = take(input, 4);
-
-    driver_memory_write(&target->driver, gpa, &value, sizeof(value));
-    driver_kick(&target->driver, 0);
-}
-
-static void guest_order(struct target *target, struct input *input, unsigned order)
-{
-    switch (order) {
-    case 0:
-    case 1:
-        request_add(target, input);
-        break;
-    case 2:
-        requests_add(target, input);
-        break;
-    case 3:
-        start(target, input);
-        break;
-    case 4:
-        scribble(target, input);
-        break;
-    case 5:
-        driver_write(&target->driver, target->driver.common + DRIVER_STATUS, 0, 1);
-        break;
-    case 6:
-        (void)driver_read(&target->driver, target->driver.config + take(input, 1), 4);
-        break;
-    default:
-        driver_kick(&target->driver, take(input, 1) % target->block->virtio.queue_count);
-        break;
     }
 }
 
@@ -257,7 +143,7 @@ static void machine_reset(struct target *target)
     quiet(target);
     target->device->ops->reset(target->device);
     target->device->ops->io_start(target->device);
-    driver_init(&target->driver, target->vm, 1);
+    driver_init(&target->guest.driver, target->vm, 1);
 }
 
 static void vm_order(struct target *target, struct input *input, unsigned order)
@@ -338,7 +224,7 @@ static void order_run(struct target *target, struct input *input)
     switch (order >> 6) {
     case 0:
     case 1:
-        guest_order(target, input, order % 8);
+        fuzz_block_guest_act(&target->guest, input, order % 8);
         break;
     case 2:
         backend_order(target, input, order % 8);
@@ -381,6 +267,7 @@ static int disk_add(struct target *target, struct input *input)
     }
     target->device = vm_devices(target->vm);
     target->block = (struct virtio_block *)target->device;
+    target->guest.queue_count = config.disk.queues;
     return 0;
 }
 
@@ -394,7 +281,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(guest_ram_track_dirty(target.vm->ram, true) == 0);
     if (disk_add(&target, &input) == 0) {
         settle(&target);
-        driver_init(&target.driver, target.vm, 1);
+        driver_init(&target.guest.driver, target.vm, 1);
         for (unsigned i = 0; i < ORDERS_MAX && input.size > 0; i++) {
             order_run(&target, &input);
         }

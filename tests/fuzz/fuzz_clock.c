@@ -6,6 +6,7 @@
 #include "tests/fuzz/fuzz_clock.h"
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -16,6 +17,7 @@
 
 #define TIMERS_MAX 1024 /* descriptors */
 
+static bool is_frozen;
 static atomic_uint_fast64_t ahead_ns;
 static uint64_t due_ns[TIMERS_MAX]; /* by descriptor, as was asked for; 0: not set */
 
@@ -23,6 +25,9 @@ uint64_t clock_now_ns(void)
 {
     struct timespec now;
 
+    if (is_frozen) {
+        return NS_PER_S + ahead_ns;
+    }
     CHECK(clock_gettime(CLOCK_BOOTTIME, &now) == 0);
     return (uint64_t)now.tv_sec * NS_PER_S + (uint64_t)now.tv_nsec + ahead_ns;
 }
@@ -40,6 +45,10 @@ uint64_t clock_wall_ms(void)
 static int settime(int fd, uint64_t at_ns)
 {
     uint64_t real_ns = at_ns == 0 ? 0 : at_ns > ahead_ns + 1 ? at_ns - ahead_ns : 1;
+    if (is_frozen) { /* The timer expires at once, or waits for a skip. */
+        real_ns = at_ns != 0 && at_ns <= clock_now_ns();
+        due_ns[fd] = real_ns != 0 ? 0 : at_ns;
+    }
     struct itimerspec when = {.it_value = {.tv_sec = (time_t)(real_ns / NS_PER_S),
                                            .tv_nsec = (long)(real_ns % NS_PER_S)}};
 
@@ -56,6 +65,11 @@ int timerfd_settime(int fd, int flags, const struct itimerspec *when,
     CHECK(fd >= 0 && fd < TIMERS_MAX && flags == TFD_TIMER_ABSTIME && ret_before == NULL);
     due_ns[fd] = at_ns;
     return settime(fd, at_ns);
+}
+
+void fuzz_clock_freeze(void)
+{
+    is_frozen = true;
 }
 
 void fuzz_clock_skip_ms(uint32_t ms)

@@ -8,5 +8,7 @@
 
 /* That much later; timers that are due then go off in the loop's next run. */
 void fuzz_clock_skip_ms(uint32_t ms);
+/* From now on, only skips advance the clock. Run the loop with fake_vm_run_ms(vm, 0): a longer run would not end. */
+void fuzz_clock_freeze(void);
 
 #endif
