@@ -93,6 +93,7 @@ static void set_either(uint32_t where, uint32_t value)
         set(fuzz.bar + offset, value);
         return;
     }
+    set((get(SPACE + 0x14) & ~0xfu) + offset, value); /* its flash */
     bus_write(fuzz.vm->ports, PORTS, (const uint8_t *)&offset, 4);
     bus_write(fuzz.vm->ports, PORTS + 4, (const uint8_t *)&value, 4);
 }

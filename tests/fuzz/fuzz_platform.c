@@ -190,6 +190,16 @@ static void save_and_load(struct device *device)
     buffer_done(&saved);
 }
 
+/* The guest reads the slots that the host wants to unplug. */
+static void eject(struct machine *machine, uint32_t slots)
+{
+    uint32_t seen = 0;
+
+    acpi_power_eject(machine->power, slots);
+    bus_read(machine->vm->ports, LAYOUT_PORT_EJECT, (uint8_t *)&seen, sizeof(seen));
+    CHECK(seen == slots);
+}
+
 static void order_run(struct machine *machine, struct input *input)
 {
     uint8_t order = (uint8_t)take(input, 1);
@@ -219,6 +229,10 @@ static void order_run(struct machine *machine, struct input *input)
         if ((order & 0x80) != 0) { /* time passes: the clock's timer */
             fuzz_clock_skip_ms(take(input, 2));
             fake_vm_run_ms(machine->vm, 0);
+            break;
+        }
+        if (order == 0x76) {
+            eject(machine, take(input, 4));
             break;
         }
         acpi_power_button(machine->power);

@@ -42,6 +42,7 @@ struct machine {
     struct xhci *xhci;
     struct picture picture;
     struct rfb *rfb;
+    bool keys_held[UINT8_MAX + 1]; /* by the viewer */
     struct fuzz_state state;
 };
 
@@ -82,6 +83,7 @@ static void end(void)
 
 static void key(void *owner, uint8_t code, bool down)
 {
+    ((struct machine *)owner)->keys_held[code] = down;
     (void)ps2_key(((struct machine *)owner)->ps2, code, down);
 }
 
@@ -100,10 +102,17 @@ static void draw(void)
           machine.picture.width * machine.picture.height <= PICTURE_PIXELS_MAX);
 }
 
-static void viewer_join(void)
+/* A viewer that disconnects leaves no key pressed. */
+static void viewer_leave(void)
+{
+    rfb_leave(machine.rfb);
+    CHECK(memchr(machine.keys_held, true, sizeof(machine.keys_held)) == NULL);
+}
+
+static void viewer_join(const char *refusal)
 {
     const struct rfb_config config = {
-        .name = "fuzz", .owner = &machine, .key = key, .pointer = pointer};
+        .name = "fuzz", .refusal = refusal, .owner = &machine, .key = key, .pointer = pointer};
     rfb_free(machine.rfb);
     draw();
     CHECK(rfb_create(&config, &machine.picture, &machine.rfb) == 0);
@@ -129,10 +138,13 @@ static void machine_fresh(void)
         device->ops->reset(device);
     }
     fuzz_state_restore(&machine.state);
+    /* The USB controller would execute what an earlier input left in its rings. */
+    guest_ram_zero(vm_ram(machine.vm), 0, 2 * GUEST_PAGE_SIZE);
     struct device *usb = vm_devices(machine.vm)->next->next;
     usb->ops->io_start(usb);
     bus_write(vm_memory_bus(machine.vm), CONFIG(4) + 4, (const uint8_t[4]){6}, 4);
-    viewer_join();
+    CHECK(vm_devices(machine.vm)->ops->dirty_log(vm_devices(machine.vm), false) == 0);
+    viewer_join(NULL);
 }
 
 static void access(struct bus *bus, uint64_t address, struct input *input)
@@ -172,8 +184,9 @@ static void viewer_say(struct input *input)
 {
     size_t size = take(input, 1);
     size = size < input->size ? size : input->size;
-    if (rfb_input(machine.rfb, input->data, size) < 0) {
-        viewer_join();
+    if (rfb_input(machine.rfb, input->data, size) < 0 || rfb_is_over(machine.rfb)) {
+        viewer_leave();
+        viewer_join(NULL);
     }
     input->data += size;
     input->size -= size;
@@ -181,6 +194,10 @@ static void viewer_say(struct input *input)
 
 static void viewer_look(void)
 {
+    uint8_t lights = 0;
+    if (ps2_lights(machine.ps2, &lights)) {
+        rfb_set_lights(machine.rfb, lights);
+    }
     draw();
     if (rfb_wants_picture(machine.rfb)) {
         CHECK(rfb_show(machine.rfb, &machine.picture) >= 0);
@@ -235,6 +252,10 @@ static void order_run(struct input *input)
         viewer_say(input);
         break;
     case 10:
+        if (order == 0xea) {
+            viewer_leave();
+            viewer_join("too many viewers");
+        }
         viewer_look();
         break;
     case 11:
@@ -246,6 +267,7 @@ static void order_run(struct input *input)
         memory_fill(input, (order & 0x80) != 0);
         break;
     default:
+        CHECK(display->ops->dirty_log(display, (order & 0x10) != 0) == 0);
         display->ops->dirty_sync(display, 0, MEMORY_BYTES);
         save_and_load((order & 0x80) != 0   ? display
                       : (order & 0x40) != 0 ? display->next
@@ -276,5 +298,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         order_run(&input);
     }
     viewer_look();
+    viewer_leave();
     return 0;
 }

@@ -3,8 +3,10 @@
  * Fuzzer of USB devices that are plugged in at some host, from both sides: a guest's driver, and the host at the other end of the stream. Each
  * input begins with a device that is configured. With a first byte of 0xff the rest is a saved controller, as a hostile peer sends it. What
  * must hold: no crash, and that what is saved can be loaded.
+ * fuzz-sources: tests/fuzz/fuzz_clock.c
  */
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,6 +16,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/usb_redir.h"
+#include "tests/fuzz/fuzz_clock.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/unit/vmm/fake_vm.h"
 #include "vmm/bus/bus.h"
@@ -118,6 +121,8 @@ static void plug(uint8_t speed)
     uint8_t hello[USB_REDIR_HELLO_SIZE] = "host", points[USB_REDIR_POINTS_SIZE] = {0};
     const uint8_t shown[8] = {speed, 0xff};
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) == 0);
+    /* One large transfer fills the socket. */
+    CHECK(setsockopt(fds[1], SOL_SOCKET, SO_SNDBUF, &(int){16384}, sizeof(int)) == 0);
     if (fd >= 0) {
         (void)close(fd);
     }
@@ -163,6 +168,8 @@ static void end(void)
 static void machine_fresh(void)
 {
     if (vm == NULL) {
+        CHECK(signal(SIGPIPE, SIG_IGN) != SIG_ERR); /* as the VMM does */
+        fuzz_clock_freeze();
         vm = fake_vm_create(MEMORY_BYTES);
         vm->log.fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
         CHECK(xhci_create_plugs(vm, NULL, NULL, NULL) == 0 && atexit(end) == 0);
@@ -172,6 +179,7 @@ static void machine_fresh(void)
     memory_set(0, nothing, sizeof(nothing));
     memset(at, 0, sizeof(at));
     commands = 0;
+    vm->io_allowed = true;
     (void)xhci_plug_connect(xhci_find_plugs(vm_devices(vm)), 0, "", -1);
     turn();
     device->ops->reset(device);
@@ -253,6 +261,12 @@ static void stand(struct input *input)
 static void order_run(struct input *input)
 {
     uint8_t order = (uint8_t)take(input, 1);
+    if (order == 251) { /* Time passes, with or without a lease. */
+        vm->io_allowed = take(input, 1) != 0;
+        fuzz_clock_skip_ms(take(input, 2));
+        turn();
+        return;
+    }
     switch (order % 12) {
     case 0:
     case 1:

@@ -20,9 +20,11 @@
 #include "vmm/device.h"
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/virtio/virtio_console.h"
 
 #define ORDERS_MAX   200
 #define ORDERS_WHOLE 224 /* from here on */
+#define AGENT_TRANSMIT_QUEUE 5
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -211,9 +213,32 @@ static void run(struct target *target)
     }
 }
 
+/* The console has one queue more than the other orders name: the guest agent replies there. */
+static void agent_port(struct target *target, struct input *input)
+{
+    uint8_t action = (uint8_t)take(input, 1) % 3;
+    uint32_t value = take(input, 4);
+
+    if (action == 0) {
+        (void)driver_start(target->driver, driver_features(target->driver), AGENT_TRANSMIT_QUEUE + 1, 32);
+    } else if (action == 1) {
+        virtio_console_agent_ping(vm_devices(target->fuzz->vm), value == 0 ? 0 : UINT64_MAX);
+    } else if (target->driver->queues[AGENT_TRANSMIT_QUEUE].size != 0) {
+        const struct driver_buffer reply = {DRIVER_DATA_GPA, take(input, 3) % DRIVER_DATA_GPA};
+
+        driver_memory_write(target->driver, reply.gpa, &value, sizeof(value));
+        driver_add(target->driver, AGENT_TRANSMIT_QUEUE, &reply, 1, 0);
+        driver_kick(target->driver, AGENT_TRANSMIT_QUEUE);
+    }
+}
+
 /* The upper orders: what leads further at once. */
 static void order_run_whole(struct target *target, struct input *input, uint8_t order)
 {
+    if (order == 231 && target->device == target->fuzz->console) {
+        agent_port(target, input);
+        return;
+    }
     if (order == 239) {
         memory_round(target, input);
         return;
