@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A Linux guest that takes the VM for Hyper-V: it keeps time by that clock and those timers, and flushes TLBs and sends IPIs by
-hypercalls, also after a migration and a reboot."""
+hypercalls, also after a migration and a reboot. On hosts where the flush hypercall is unsafe, it must never use that."""
 from __future__ import annotations
 
 import re
@@ -28,8 +28,14 @@ TRACE_START = (f"mountpoint -q {TRACING} || mount -t tracefs tracefs {TRACING}; 
 TRACE_END = f"cd {TRACING} && : >set_event && grep -o 'kvm_hv_.*' trace | sort | uniq -c"
 
 
+def withholds_flush(host: Host) -> bool:
+    """See vmm/kvm/kvm_hyperv.h. Emulated hosts are AMD's, so only DROVER_LAB_DEBIAN=bookworm offers it there."""
+    kernel = tuple(int(number) for number in re.findall(r"\d+", host.run("uname -r").out)[:2])
+    return kernel > (6, 1) and "AuthenticAMD" in host.run("cat /proc/cpuinfo").out
+
+
 def hypercalls(console: alone.Console, host: Host, s: Scenario, when: str) -> None:
-    """The host's KVM serves both kinds of hypercall, and IPIs go to each vCPU: the guest knows each by its own VP index."""
+    """The host's KVM serves the advised hypercalls, and IPIs go to each vCPU: the guest knows each by its own VP index."""
     host.run(TRACE_START)
     after = len(console.text)
     console.type(WORK)
@@ -39,7 +45,8 @@ def hypercalls(console: alone.Console, host: Host, s: Scenario, when: str) -> No
     for name in HYPERCALLS:
         count = sum(int(number) for number in re.findall(rf"(\d+) {name}:", trace))
         s.figure(f"{name}_{when}", count)
-        s.check(count > 0, f"no {name} {when}: {trace[:600]!r}")
+        advised = name != "kvm_hv_flush_tlb" or not withholds_flush(host)
+        s.check((count > 0) == advised, f"{count} times {name} {when}: {trace[:600]!r}")
     masks = set(re.findall(r"kvm_hv_send_ipi: .*processor_mask (0x\w+)", trace))
     s.check(masks >= {"0x1", "0x2"}, f"IPIs {when} went only to the VPs {masks}")
 
