@@ -28,7 +28,7 @@ WITH_DISK = """const real = window.fetch; window.fetch = async (path, given = {}
     for (const vm of said.vms) vm.spec.disks = [{ disk: vm.name, path: `/dev/${vm.name}`, size: '20G', cdrom: false, boot: 0 }];
     return new Response(JSON.stringify(said));
 };"""
-TAKEN = {"name": "before-update", "id": 7, "state": "taken", "reason": "", "taken_unix_ms": 1766480000000, "present": False}
+TAKEN = {"name": "before-update", "id": 7, "state": "taken", "reason": "", "taken_unix_ms": 1766480000000, "present": False, "disks": ["web"]}
 
 
 def sent(page, key):

@@ -61,7 +61,7 @@ def case_a_vm_gets_another_name(c):
         page.open("vms/web")
         page.press("More")
         page.press("Rename…")
-        page.shows("The VM is shut down and restarted")
+        page.shows("The VM keeps running")
         page.press("Cancel")
         page.press("Power")
         page.picture("power")
