@@ -139,13 +139,8 @@ def case_clock_of_a_host_is_off(c):
     one, two = c.hosts[:2]
     user = one.ok("user", "add", "vera", "--role", "viewer")
     two.stop()
-    wrong = {"LD_PRELOAD": library, "FAKETIME": "+2h", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-    os.environ.update(wrong)
-    try:
-        two.start()
-    finally:
-        for name in wrong:
-            del os.environ[name]
+    # This path exists only for droverd, and not for its children: with libfaketime, the jemalloc of Debian 13's HAProxy hangs.
+    two.start(inside=("sh", "-c", 'exec env "LD_PRELOAD=/proc/self/task/$$/root$0" FAKETIME=+2h FAKETIME_DONT_FAKE_MONOTONIC=1 "$@"', library))
     c.whole()
     with Page(one) as page:
         page.first_login(user)
