@@ -119,6 +119,8 @@ def case_a_faulty_driver_iso_is_known_by_its_label(c: Cluster) -> None:
         done = host.drover("image", "add", str(path), "--name", f"virtio-win{index}.iso")
         need(done.returncode == 0 and (f"0.1.{build} {says}" in done.stderr if says else "warning" not in done.stderr), f"{build}: {done.stderr}")
     with vm(host, "dc", "--windows", *BIOS, "--no-start", "--disk", "/srv/dc.img") as said:
+        need("warning" not in said and "virtio-win3.iso" in str(host.vm("dc")["spec"]["disks"]), "the last sound ISO is the default")
+    with vm(host, "dc", "--windows", *BIOS, "--no-start", "--disk", "/srv/dc.img", "--cdrom", "virtio-win5.iso") as said:
         need(said.count("warning") == 1 and "0.1.285 can corrupt" in said, said)
         need("VM 'dc' has a CD-ROM with virtio-win 0.1.285" in host.drover("cluster", "status").stdout, f"{alerts(host)}")
         host.ok("vm", "set", "dc", "--eject", "virtio-win5.iso", "--cdrom", "virtio-win1.iso", "--disk", "/srv/dc.img,bus=scsi")
