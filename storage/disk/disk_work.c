@@ -567,8 +567,12 @@ static int attach(struct step *step)
                    step->names.minor);
     read_boot(boot, sizeof(boot));
     int error = open_drbd(step);
-    bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
-                        file_is(note, boot);
+    bool has_device = read_state(step) == 0;
+    bool dropped = step->state.disk <= DRBD_DISK_FAILED && file_is(note, boot);
+    bool was_given_up = has_device && dropped;
+    if (error == 0 && dropped && step->order->unless_dropped) {
+        return error_set(step->err, DROVER_ESTALEEPOCH, "the local replica was detached, and may have missed writes");
+    }
     bool active = find_volume(step, &volume) == 0;
     error = error != 0 || !active ? error : prepare_head(step, was_given_up);
     if (error == 0 && active && read_volume(pool, step->order->uid) != 0) {

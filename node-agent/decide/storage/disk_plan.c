@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/err.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/shared_loss.h"
@@ -181,6 +182,14 @@ static bool give_up(struct look *look)
            say(look, DISK_WORD_BEHIND, look->own, "its host's storage returns errors or is not responding");
 }
 
+/* The peer has the VM, and the log would accept this host's report that its own replica is out of date. */
+static bool may_leave_to_peer(const struct look *look)
+{
+    return look->other != NULL && look->owner_id == look->other->host_id && !look->other->restarted &&
+           disk_copy_usable(look->disk, look->owner_id) && !look->moves && look->disk->task == NULL &&
+           cluster_state_view(look->state)->level >= 4;
+}
+
 /*
  * The peer's guest waits for this host's failed storage, and DRBD would take 10 s to time out. Once the log has this replica as
  * out of date, its waiting writes may fail (disk_order.expendable).
@@ -189,11 +198,8 @@ static bool step_aside(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
     bool awaited = is_current(look->own) || is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
-    bool peer_is_sound = look->other != NULL && look->owner_id == look->other->host_id && !look->other->restarted &&
-                         disk_copy_usable(look->disk, look->owner_id) && seen->link == DISK_LINK_CONNECTED &&
-                         seen->other == DISK_DATA_WHOLE;
-    return seen->failing && seen->attached && awaited && peer_is_sound && !look->moves && look->disk->task == NULL &&
-           look->view->settled && cluster_state_view(look->state)->level >= 4 &&
+    bool peer_is_sound = seen->link == DISK_LINK_CONNECTED && seen->other == DISK_DATA_WHOLE;
+    return seen->failing && seen->attached && awaited && peer_is_sound && may_leave_to_peer(look) && look->view->settled &&
            say(look, DISK_WORD_BEHIND, look->own, "its host's storage returns errors");
 }
 
@@ -213,6 +219,23 @@ static bool leave_given_up(struct look *look)
     }
     look->plan->order.alone = seen->primary || seen->leads;
     return look->plan->order.alone && order(look, DISK_ORDER_DEMOTE);
+}
+
+/*
+ * The peer's DRBD suspends no writes if this replica is detached, and that host may fail before it reports them. So this host
+ * reports too, before an attach erases the evidence.
+ */
+static bool attach(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    bool peer_writes = is_current(look->own) && !look->own->restarted && may_leave_to_peer(look) &&
+                       (seen->link != DISK_LINK_CONNECTED || seen->other == DISK_DATA_WHOLE);
+    if (peer_writes && seen->last_order == DISK_ORDER_ATTACH && seen->last_error == DROVER_ESTALEEPOCH) {
+        return !look->view->settled || say(look, DISK_WORD_BEHIND, look->own, "it was detached while its VM ran");
+    }
+    look->plan->order.unless_dropped = peer_writes;
+    look->plan->order.alone = is_current(look->own) && !is_current(look->other);
+    return order(look, DISK_ORDER_ATTACH);
 }
 
 static bool make_copy(struct look *look)
@@ -237,8 +260,7 @@ static bool make_copy(struct look *look)
         if (lost_blocks_bar_resync(look->disk, look->other) && look->seen->link != DISK_LINK_OFF) {
             return order(look, DISK_ORDER_DISCONNECT); /* the bad sector would detach it again at once */
         }
-        look->plan->order.alone = is_current(look->own) && !is_current(look->other);
-        return order(look, DISK_ORDER_ATTACH);
+        return attach(look);
     }
     if (making && !look->own->made) {
         return say(look, DISK_WORD_MADE, look->own, "");

@@ -621,6 +621,32 @@ static void test_a_replica_that_may_have_resynced_is_marked_only_after_a_new_rep
     assert_int_equal(disk_world_ready(world, WEB, 2), DROVER_ECONFLICT);
 }
 
+static void test_a_detached_peer_reports_itself_before_it_is_attached_again(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = {.made = true};
+    run_web(world);
+    assert_false(plan_of(world, 1, &seen).order.unless_dropped); /* the VM's own host */
+    assert_true(plan_of(world, 2, &seen).order.unless_dropped);
+
+    seen.last_order = DISK_ORDER_ATTACH;
+    seen.last_error = DROVER_ESTALEEPOCH;
+    seen.link = DISK_LINK_CONNECTED; /* the guest has no other replica */
+    struct disk_plan plan = plan_of(world, 2, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_ATTACH);
+    assert_false(plan.order.unless_dropped);
+
+    seen.link = DISK_LINK_OFF;
+    plan = plan_of(world, 2, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
+    assert_int_equal(plan.word.copy_host_id, 2);
+    assert_done(disk_world_behind(world, WEB, 2, 2));
+    plan = plan_of(world, 2, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_ATTACH);
+    assert_false(plan.order.unless_dropped);
+}
+
 static void test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail(void **state)
 {
     struct world *world = *state;
@@ -781,6 +807,7 @@ int main(void)
         STATE_TEST(test_only_a_resync_after_a_crash_compares_checksums),
         STATE_TEST(test_a_peer_that_is_ready_at_once_holds_up_no_write_and_no_start),
         STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
+        STATE_TEST(test_a_detached_peer_reports_itself_before_it_is_attached_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
