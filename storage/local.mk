@@ -41,6 +41,7 @@ storage_libstorage_a_SOURCES = \
 	storage/lvm/pool_file.c storage/lvm/pool_file.h \
 	storage/lvm/pool_speed.c storage/lvm/pool_speed.h \
 	storage/lvm/read_ahead.c storage/lvm/read_ahead.h \
+	storage/lvm/thin_check.c storage/lvm/thin_check.h \
 	storage/lvm/thin_map.c storage/lvm/thin_map.h \
 	storage/lvm/thin_metadata.c storage/lvm/thin_metadata.h \
 	storage/lvm/thin_snapshot.c storage/lvm/thin_snapshot.h \

@@ -22,6 +22,7 @@
 #include "storage/lvm/lvm.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_file.h"
+#include "storage/lvm/thin_check.h"
 #include "storage/lvm/thin_map.h"
 #include "storage/lvm/thin_snapshot.h"
 #include "storage/storage_text.h"
@@ -175,6 +176,17 @@ static uint64_t free_bytes(const struct storage_pool *pool, struct error *err)
     return error == 0 && sscanf(text, " %" SCNu64, &bytes) == 1 ? bytes : 0;
 }
 
+static bool has_only_surplus(const struct storage_pool *pool)
+{
+    struct device_map_info metadata;
+    struct error unused;
+    bool harmless =
+        disk_pool_activate_metadata(pool, true, &unused) == 0 &&
+        device_map_info(lvm_device(pool, LVM_METADATA).text, &metadata) == 0 &&
+        thin_check_finds_only_surplus("thin_check", name_format("/dev/dm-%u", metadata.minor).text, OPEN_MS);
+    return disk_pool_activate_metadata(pool, false, &unused) == 0 && harmless;
+}
+
 /*
  * When a pool is opened first after a boot, LVM checks all of its metadata: for hours, if it is large and has many snapshots. A run
  * that was killed meanwhile has left the two halves of the pool open, and LVM would refuse to go on.
@@ -189,8 +201,13 @@ int disk_pool_open(const struct storage_pool *pool, struct error *err)
             (void)sleep(LEFT_S); /* woken early: tried early */
         }
     }
-    return lvm_run(pool, (const char *const[]){"vgchange", "-q", "--activate", "y", pool->name, NULL}, OPEN_MS, NULL, 0,
-                   err);
+    int error = lvm_run(pool, (const char *const[]){"vgchange", "-q", "--activate", "y", pool->name, NULL}, OPEN_MS,
+                        NULL, 0, err);
+    if (error == 0 || strstr(err->text, "Check of pool") == NULL || !has_only_surplus(pool)) {
+        return error;
+    }
+    *err = (struct error){0};
+    return lvm_activate_unchecked(pool, OPEN_MS, err);
 }
 
 static void metadata_size(uint64_t data_bytes, uint32_t chunk_bytes, char *text, size_t size)
@@ -248,7 +265,7 @@ static int give_back_group(const struct storage_pool *pool, const char *folder, 
  */
 static int make_group(const struct storage_pool *pool, const char *folder, const char *given, struct error *err)
 {
-    char path[PATH_MAX], config[PATH_MAX + 256], above[POOL_CRYPT_PATH_SIZE];
+    char path[PATH_MAX], config[PATH_MAX + 512], above[POOL_CRYPT_PATH_SIZE];
     int error = pool_crypt_seal(folder, given, err);
     if (error != 0) {
         return error;

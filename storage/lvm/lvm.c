@@ -123,6 +123,14 @@ int lvm_run(const struct storage_pool *pool, const char *const arguments[], uint
                : error;
 }
 
+int lvm_activate_unchecked(const struct storage_pool *pool, uint32_t limit_ms, struct error *err)
+{
+    char config[sizeof(usual_config) + 64];
+    (void)snprintf(config, sizeof(config), "%s global/thin_check_executable=\"\"", usual_config);
+    return lvm_run_with(config, (const char *const[]){"vgchange", "-q", "--activate", "y", pool->name, NULL}, limit_ms,
+                        NULL, 0, err);
+}
+
 bool lvm_is_active(const struct storage_pool *pool)
 {
     struct device_map_info info;

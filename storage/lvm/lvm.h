@@ -22,7 +22,9 @@
 #define LVM_CONFIG(filter)                                                                                             \
     "devices{global_filter=[" filter "] use_devicesfile=0} "                                                           \
     "activation{monitoring=0 error_when_full=0} allocation{zero_metadata=0} backup{archive=0} "                        \
-    "global{system_id_source=\"machineid\" use_lvmpolld=0}"
+    "global{system_id_source=\"machineid\" use_lvmpolld=0 " LVM_REPAIR_LEAKS "}"
+/* A power failure during a discard leaks chunks. Debian's LVM omits this option, without which thin_check rejects the pool. */
+#define LVM_REPAIR_LEAKS "thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
 /* The name of a volume in LVM's commands. */
 struct storage_name lvm_path(const struct storage_pool *pool, const char *volume);
@@ -47,6 +49,8 @@ int lvm_run(const struct storage_pool *pool, const char *const arguments[], uint
 /* Runs a command once, with this LVM_CONFIG. */
 int lvm_run_with(const char *config, const char *const arguments[], uint32_t limit_ms, char *text, size_t size,
                  struct error *err);
+/* Activates the volume group without thin_check. */
+int lvm_activate_unchecked(const struct storage_pool *pool, uint32_t limit_ms, struct error *err);
 /* Renames all other volume groups that have the pool's name. */
 int lvm_rename_others(const struct storage_pool *pool, const char own_uuid[LVM_UUID_SIZE], struct error *err);
 

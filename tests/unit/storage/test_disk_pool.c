@@ -21,6 +21,7 @@
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_exchange.h"
+#include "storage/lvm/thin_check.h"
 #include "storage/lvm/thin_snapshot.h"
 #include "tests/unit/storage/lvm_model.h"
 #include "tests/unit/storage/thin_trees.h"
@@ -321,6 +322,33 @@ static void test_a_group_that_was_there_is_never_given_back(void **state)
     assert_non_null(strstr(err.text, "Manual repair required"));
     assert_true(lvm_model_has("group") && lvm_model_has("pool"));
     assert_false(lvm_model_ran("vgremove"));
+    assert_false(lvm_model_ran("thin_check_executable"));
+}
+
+#define COUNT(kind, expected, stored)                                                                                  \
+    "Bad reference count for " kind " block 70.  Expected " expected ", but space map " stored "."
+#define SURPLUS COUNT("data", "1", "contains 2") "\n"
+#define ENDED   "data space map: Fatal errors in data space map\n"
+
+static bool is_harmless(const char *findings)
+{
+    char path[LVM_MODEL_PATH_SIZE];
+    lvm_model_write("findings", findings);
+    return thin_check_finds_only_surplus("cat", lvm_model_path("findings", path), 60000);
+}
+
+static void test_only_reference_counts_that_are_too_high_are_harmless(void **state)
+{
+    (void)state;
+    assert_true(is_harmless(SURPLUS COUNT("data", "2", "says it's >= 3") "\n4 data blocks have leaked.\n" ENDED));
+    assert_true(is_harmless("data space map: value error: " COUNT("data", "9", "contains 10") "\n"));
+    assert_false(is_harmless(SURPLUS COUNT("data", "1", "contains 0") "\n" ENDED));
+    assert_false(is_harmless("data space map: " COUNT("data", "10", "contains 9") SURPLUS));
+    assert_false(is_harmless(COUNT("metadata", "1", "contains 2") "\nmetadata space map: Fatal errors\n"));
+    assert_false(is_harmless(SURPLUS "Index entry points to block (5) that isn't a bitmap\n" ENDED));
+    assert_false(is_harmless(SURPLUS)); /* it was killed */
+    assert_false(is_harmless(ENDED));
+    assert_false(is_harmless(""));
 }
 
 static void test_a_group_that_appears_late_keeps_its_volumes(void **state)
@@ -668,6 +696,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_large_pool_has_larger_chunks, setup, teardown),
         cmocka_unit_test_setup_teardown(test_devices_on_which_no_pool_can_be_made_are_given_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_group_that_was_there_is_never_given_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_only_reference_counts_that_are_too_high_are_harmless, setup, teardown),
         cmocka_unit_test_setup_teardown(test_only_what_a_snapshot_does_not_share_is_given_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_pool_in_a_file_keeps_its_room, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_pool_on_devices_passes_discards_on, setup, teardown),
