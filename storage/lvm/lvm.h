@@ -23,7 +23,7 @@
     "devices{global_filter=[" filter "] use_devicesfile=0} "                                                           \
     "activation{monitoring=0 error_when_full=0} allocation{zero_metadata=0} backup{archive=0} "                        \
     "global{system_id_source=\"machineid\" use_lvmpolld=0 " LVM_REPAIR_LEAKS "}"
-/* A power failure during a discard leaks chunks. Debian's LVM omits this option, without which thin_check rejects the pool. */
+/* Power failures and I/O errors can leak chunks. Debian's LVM omits this option, without which thin_check rejects the pool. */
 #define LVM_REPAIR_LEAKS "thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
 /* The name of a volume in LVM's commands. */

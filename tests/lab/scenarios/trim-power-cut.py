@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from lab import image
 from lab.caching.shell_guest import ShellGuest
 
 if TYPE_CHECKING:
@@ -14,6 +15,19 @@ COVERS = ("storage/lvm",)
 FRESH = SPOILS = True
 SHARED_MIB, OWN_MIB = 1, 16
 KEPT = "dd if=/dev/vda bs=1M skip=4 count=4 iflag=direct 2>/dev/null | md5sum"
+# Below DRBD and without droverd, no flush follows, so the pool's last commit can be one during the discard.
+DISCARD = """set -e
+export DM_DISABLE_UDEV=1
+systemctl stop droverd
+dmsetup table {device}-data | dmsetup create twin
+for chunk in 0 1 2 3 4 5 6 7; do
+    sleep 1.5
+    busybox blkdiscard -o $(({offset} + chunk * 65536)) -l 65536 /dev/mapper/twin
+    dd if=/dev/mapper/drover-pool_tmeta of=/tmp/metadata bs=1M iflag=direct status=none
+    thin_check /tmp/metadata 2>&1 || break
+done
+dmsetup suspend --noflush --nolockfs drover-pool_tmeta
+"""
 
 
 def run(s: Scenario) -> None:
@@ -22,10 +36,9 @@ def run(s: Scenario) -> None:
     kept = guest.run(KEPT)
     s.cluster.ask("snapshot", "create", guest.name, "shares")
     guest.run(f"dd if=/dev/urandom of=/dev/vda bs=1M seek={OWN_MIB} count=1 conv=fsync")
-    # Below DRBD, no flush follows: the pool's last commit is the one during the discard.
-    for host, at_mib in zip(guest.pair, (SHARED_MIB, OWN_MIB), strict=True):
-        host.run(f"dmsetup table {guest.device}-data | DM_DISABLE_UDEV=1 dmsetup create twin")  # DRBD holds the original
-        host.run(f"sleep 3; busybox blkdiscard -o {at_mib << 20} -l 65536 /dev/mapper/twin")
+    for host, at_mib, finding in zip(guest.pair, (SHARED_MIB, OWN_MIB), ("Bad reference count", "have leaked"), strict=True):
+        said = host.run(DISCARD.format(device=guest.device, offset=at_mib << 20), timeout=90).out
+        s.check(finding in said or image.release() == "bookworm", f"thin_check accepts the pool, so this run shows nothing: {said}")
     s.say("power cut: all hosts")
     for host in s.lab.hosts:
         host.power_cut()
