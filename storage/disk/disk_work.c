@@ -538,6 +538,21 @@ static void await_resumption(struct step *step)
     }
 }
 
+/*
+ * Connected replicas find out by themselves which one is stale. Until they have, the kernel turns a request for Outdated into
+ * UpToDate, so that the stale replica would be read, and overwrite its peer.
+ */
+static void outdate_unless_connected(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_TRY_MS;
+    while (read_state(step) == 0 && step->state.disk == DRBD_DISK_BUSY && disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+    if (step->state.link != DRBD_LINK_CONNECTED && step->state.disk >= DRBD_DISK_CONSISTENT) {
+        (void)drbd_outdate(&step->control, step->names.minor); /* if it has connected meanwhile, that has decided */
+    }
+}
+
 /* The log knows whether the replica is whole. DRBD gives a running guest only the generation that it has seen. */
 static int prepare_head(struct step *step, bool was_given_up)
 {
@@ -618,7 +633,7 @@ static int attach(struct step *step)
     if (error == 0 && was_given_up) {
         dead_device_suspect(pool, step->unreadable, POOL_DEVICES_SIZE);
         if (!step->order->alone) {
-            (void)drbd_outdate(&step->control, step->names.minor); /* linked: they compare by themselves */
+            outdate_unless_connected(step);
         }
     }
     error = error != 0 ? error : write_text(note, boot, 0600);

@@ -116,6 +116,7 @@ int drbd_secondary(struct drbd_control *control, uint32_t minor);
  */
 int drbd_new_generation(struct drbd_control *control, uint32_t minor, bool equal);
 int drbd_resume(struct drbd_control *control, uint32_t minor);
+/* Only while disconnected: otherwise the kernel sets the replica to UpToDate. */
 int drbd_outdate(struct drbd_control *control, uint32_t minor);
 /* Starts an online verification, which marks differences in the bitmap. `end_bytes` 0: to the end. */
 int drbd_compare(struct drbd_control *control, uint32_t minor, uint64_t start_bytes, uint64_t end_bytes);

@@ -19,6 +19,7 @@ MEMORY_MIB = 1792  # one host has its disks in memory
 NAME, DEVICE_MIB, PLACE_MIB = "scratched", 640, 40  # PLACE: between the server's records and its heartbeats
 HEAD_MIB = 516  # of a volume, before what the VM sees
 CHUNK = 65536
+DELAY_MS = 150  # DRBD compares the replicas for longer than droverd takes to attach one
 SETTINGS = "/sys/bus/pseudo/drivers/scsi_debug"
 # Disks that really say that one sector is bad, unlike the device mapper's.
 GIVE = f"""set -e
@@ -52,14 +53,22 @@ def find_sector(host: Host, uid: str, place_mib: int = PLACE_MIB) -> int:
 
 
 def read_bad(s: Scenario, guest: Guest, victim: Host, uid: str) -> None:
-    """As the guest would: it gets what it has written."""
-    read = f"dd if=/dev/mapper/drover-{uid} bs=1M skip={PLACE_MIB} count=1 iflag=direct status=none | md5sum"
+    """As the guest would: it gets what it has written. It then writes to the peer alone, and the reattach meets a slow network."""
     victim.run(f"head -c 1M /dev/urandom > /run/was; dd if=/run/was of=/dev/mapper/drover-{uid} bs=1M seek={PLACE_MIB} oflag=direct status=none")
     sector = find_sector(victim, uid)
     s.say(f"sector {sector} of {victim.name}'s device can't be read from now on")
     victim.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {SETTINGS}/opts")
-    s.check_safety(victim.run(read).out == victim.run("md5sum < /run/was").out, "the guest reads something else")
-    victim.run(f"echo 0 > {SETTINGS}/opts")  # a real disk puts another sector in its place once it is written
+    victim.run("modprobe sch_netem")
+    victim.run(["flock", f"/var/lib/drover/disks/drover-{uid}.lock", "sh", "-ec", f"""
+        dd if=/dev/mapper/drover-{uid} of=/run/read bs=1M skip={PLACE_MIB} count=1 iflag=direct status=none
+        echo 0 > {SETTINGS}/opts  # a real disk puts another sector in its place once it is written
+        dd if=/run/was of=/dev/mapper/drover-{uid} bs=1M seek={PLACE_MIB + 1} oflag=direct status=none
+        grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd
+        tc qdisc replace dev drover0 root netem delay {DELAY_MS}ms"""])
+    victim.run("until grep -qE 'ds:(Inconsistent|UpToDate)/' /proc/drbd; do sleep 0.2; done; tc qdisc del dev drover0 root", timeout=60)
+    s.check_safety(victim.run("cmp /run/read /run/was", check=False).status == 0, "the guest reads something else")
+    kept = f"dd if=/dev/mapper/drover-{uid} bs=1M skip={PLACE_MIB + 1} count=1 iflag=direct status=none | cmp - /run/was"
+    s.check_safety(victim.run(kept, check=False, timeout=60).status == 0, "a write is lost that was made while the replica was detached")
 
 
 def wait_event(s: Scenario, after: int) -> str:
