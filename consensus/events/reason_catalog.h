@@ -42,6 +42,7 @@
     TWIN(MIGRATION_NO_RDMA, "over TCP: the target does not support RDMA (host %s)") \
     TWIN(PLACEMENT_BALANCE, "load balancing evens out the hosts") \
     ROW(UPS_FSD_STUCK, "still reports a forced shutdown (FSD), which a restart of its NUT server clears") \
+    ROW(REPLICA_DETACHED, "it was detached while its VM ran, usually because of a read error") \
     ROW(UPS_TEST_FAILED, "has failed its last self-test") \
     TWIN(PROBLEM_UNKNOWN, "no reason was reported") \
     TWIN(PROOF_HOST_LEFT, "it was shut down after reporting that it had no VMs left") \

@@ -370,7 +370,9 @@
         "disk '%s{disk}' is growing, or one of its snapshots is being created or merged: try again afterwards") \
     ROW(184, NFS_SNAPSHOT_UNFENCED, EWRONGSTATE, "pool_cannot_fence", "", \
         "disk '%s{disk}' cannot have snapshots, because pool '%s{pool}' cannot fence: move it to another pool, " \
-        "such as an export with no_root_squash")
+        "such as an export with no_root_squash") \
+    ROW(185, REPLICA_RECOVERS, EWRONGSTATE, "no_current_replica", "", \
+        "the replica of disk '%s{disk}' on its VM's host is not in sync: try again after the resync")
 
 /* Phrases that stand for a conversion. */
 #define REFUSAL_MACHINE_TOO_OLD_PART LEGACY_REFUSAL_MACHINE_TOO_OLD_PART

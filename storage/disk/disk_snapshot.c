@@ -150,7 +150,7 @@ static const char *read_states(void)
     return text;
 }
 
-/* After a bad sector the guest continues on the peer, and the local replica is resynced, without a change in the log. */
+/* After a bad sector the guest continues on the peer, and the local replica is resynced. The log may not show that yet. */
 static int check_in_sync(const struct disk_snapshot_order *order, struct error *err)
 {
     struct drbd_state state;

@@ -539,6 +539,19 @@ static void await_resumption(struct step *step)
 }
 
 /*
+ * A resync target confirms blocks that are only in its cache, and both sides then clear their bits (e_end_resync_block()
+ * in the kernel). DRBD flushes them when the resync ends. So a note has the boot in which this side was last connected as a
+ * target, and a replica that is still inconsistent in another boot gets a full resync.
+ */
+static int note_resync(const struct step *step)
+{
+    char note[512], boot[64];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    read_boot(boot, sizeof(boot));
+    return file_is(note, boot) ? 0 : write_text(note, boot, 0600);
+}
+
+/*
  * Connected replicas find out by themselves which one is stale. Until they have, the kernel turns a request for Outdated into
  * UpToDate, so that the stale replica would be read, and overwrite its peer.
  */
@@ -611,7 +624,8 @@ static int attach(struct step *step)
             return error;
         }
     }
-    error = drbd_make(&step->control, step->names.resource.text, step->names.minor);
+    error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts that one by itself */
+    error = error != 0 ? error : drbd_make(&step->control, step->names.resource.text, step->names.minor);
     if (error == 0) {
         error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
                             data_path, meta_path, &settings);
@@ -638,19 +652,6 @@ static int attach(struct step *step)
     }
     error = error != 0 ? error : write_text(note, boot, 0600);
     return error != 0 ? fail(step, error, "cannot use its replica") : 0;
-}
-
-/*
- * A resync target confirms blocks that are only in its cache, and both sides then clear their bits (e_end_resync_block()
- * in the kernel). DRBD flushes them when the resync ends. So a note has the boot in which this side was last connected as a
- * target, and a replica that is still inconsistent in another boot gets a full resync.
- */
-static int note_resync(const struct step *step)
-{
-    char note[512], boot[64];
-    note_path(step, RESYNC_NOTE, note, sizeof(note));
-    read_boot(boot, sizeof(boot));
-    return file_is(note, boot) ? 0 : write_text(note, boot, 0600);
 }
 
 static bool has_booted_since_resync(const struct step *step)

@@ -238,7 +238,7 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy, Drover_
 {
     copy->half_filled = state == DROVER__COPY_STATE__COPY_STATE_FILLING ||
                         (state == DROVER__COPY_STATE__COPY_STATE_BEHIND && copy->half_filled &&
-                         copy->state != DROVER__COPY_STATE__COPY_STATE_CURRENT);
+                         (copy->state != DROVER__COPY_STATE__COPY_STATE_CURRENT || copy->given_up));
     bool was_filling = copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
     if (state == DROVER__COPY_STATE__COPY_STATE_FILLING && !was_filling) {
         step_task_begin(step, &copy->resync);

@@ -106,6 +106,29 @@ static int restart_resync(struct apply_step *step, const Drover__DiskRecord *bef
     return 0;
 }
 
+/* See disk_copy_recovers(). */
+static int set_recovering(struct apply_step *step, const Drover__DiskRecord *before, uint64_t host_id,
+                          uint64_t changed_index, bool recovers)
+{
+    int rv = check_state(step, before, host_id, COPY_STATE(CURRENT), changed_index);
+    Drover__DiskRecord *disk = rv == 0 ? step_disk_edit(step, before->disk_id) : NULL;
+    if (disk == NULL) {
+        return rv != 0 ? rv : -ENOMEM;
+    }
+    Drover__DiskCopy *copy = step_disk_copy_edit(disk, host_id);
+    step_disk_copy_set(step, copy, COPY_STATE(CURRENT), recovers ? REASON(REPLICA_DETACHED) : NULL);
+    copy->given_up = copy->half_filled = recovers;
+    disk->writer_host_id = recovers ? disk_copy_other(disk, host_id)->host_id : host_id;
+    return 0;
+}
+
+static bool may_recover(const struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
+    return step->record->level >= 4 && disk->task == NULL && step_disk_open_host(step, disk) == host_id &&
+           disk_copy_usable(disk, host_id) && other != NULL && disk_copy_usable(disk, other->host_id);
+}
+
 int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *order)
 {
     int rv;
@@ -116,6 +139,9 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     }
     if (step->record->level >= 4 && step_disk_copy_is(disk_copy(before, order->host_id), DROVER__COPY_STATE__COPY_STATE_FILLING)) {
         return restart_resync(step, before, order);
+    }
+    if (may_recover(step, before, order->host_id)) {
+        return set_recovering(step, before, order->host_id, order->changed_index, true);
     }
     rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_BEHIND,
                      order->changed_index);
@@ -247,6 +273,9 @@ int apply_disk_report_current(struct apply_step *step, const Drover__DiskCurrent
     if (before == NULL) {
         return rv;
     }
+    if (first && disk_copy_recovers(disk_copy(before, order->host_id))) {
+        return set_recovering(step, before, order->host_id, order->changed_index, false);
+    }
     rv = first ? check_first(step, before, order) : check_filled(step, before, order);
     if (rv != 0) {
         return rv;
@@ -337,7 +366,8 @@ static int give_up(struct apply_step *step, const Drover__DiskRecord *before, co
     int rv = check_given_up(step, before, order);
     const Drover__DiskCopy *own = disk_copy(before, order->host_id);
     bool resyncs = step->record->level >= 4 && step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_FILLING);
-    if (rv != 0 || own->given_up || (!resyncs && !step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
+    if (rv != 0 || disk_has_failed_on(before, order->host_id) ||
+        (!resyncs && !step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
         return rv;
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);

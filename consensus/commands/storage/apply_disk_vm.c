@@ -368,6 +368,25 @@ static void leave_given_up(struct apply_step *step, Drover__DiskRecord *disk, ui
     }
 }
 
+/* The same for the disks that were unplugged. */
+static int follow_unplugged(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *now)
+{
+    for (size_t i = 0; step->record->level >= 4 && i < before->spec->n_disks; i++) {
+        const Drover__DiskRecord *used = step_disk(step, before->spec->disks[i]->disk_id);
+        const Drover__DiskCopy *copy = used != NULL ? disk_copy(used, before->owner_host_id) : NULL;
+        if (copy == NULL || !copy->given_up || spec_has(now->spec, used->disk_id)) {
+            continue;
+        }
+        Drover__DiskRecord *disk = step_disk_edit(step, used->disk_id);
+        if (disk == NULL) {
+            return -ENOMEM;
+        }
+        leave_given_up(step, disk, 0);
+        step_disk_settle(step, disk);
+    }
+    return 0;
+}
+
 /* `vm` is the record of the run that has ended. Opening the disk has flushed all earlier writes on both replicas. */
 static void note_durability(Drover__DiskRecord *disk, const Drover__VmRecord *vm)
 {
@@ -618,6 +637,7 @@ int apply_disk_vm_follow(struct apply_step *step, const Drover__Command *command
         const Drover__VmRecord *before =
             step->record->vms[record_vm_position(step->record, now->vm_id)];
         rv = follow_description(step, before, now);
+        rv = rv != 0 ? rv : follow_unplugged(step, before, now);
         rv = rv != 0 ? rv : follow_owner(step, before, now);
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;

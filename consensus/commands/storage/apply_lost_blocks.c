@@ -61,7 +61,8 @@ static int check_report(struct apply_step *step, const Drover__DiskRecord *disk,
     }
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     uint64_t open_id = step_disk_open_host(step, disk);
-    bool decides = (open_id == 0 || open_id == order->host_id) && (vm == NULL || vm->migration == NULL);
+    bool decides = (open_id == 0 || open_id == order->host_id) && (vm == NULL || vm->migration == NULL) &&
+                   !disk_copy_recovers(disk_copy(disk, order->host_id));
     return snapshot != NULL || decides || !has_finding(order, FINDING(UNREADABLE))
                ? 0
                : step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative",

@@ -219,6 +219,9 @@ static int check_host(struct apply_step *step, const struct group *group)
     bool has_leader = snapshot_leader(step->record, group->vm, group->disks, group->count, 0) != 0;
     for (size_t i = 0; !has_leader && i < group->count; i++) {
         const Drover__DiskRecord *disk = group->disks[i];
+        if (disk_copy_recovers(disk_copy(disk, step_disk_open_host(step, disk)))) {
+            return step_refusal(step, REFUSAL(REPLICA_RECOVERS), disk->name);
+        }
         if (disk->shared != NULL && snapshot_leader(step->record, group->vm, &disk, 1, 0) == 0) {
             return step_refuse(step, DROVER_EWRONGSTATE, "pool_unavailable",
                                "disk '%s{disk}' is not available in its pool now: see 'drover disk show %s'", disk->name,

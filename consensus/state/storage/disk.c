@@ -135,7 +135,7 @@ bool disk_all_usable(const Drover__ClusterState *record, const Drover__VmSpec *s
 bool disk_has_failed_on(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
-    return copy != NULL && copy->given_up;
+    return copy != NULL && copy->given_up && !disk_copy_recovers(copy);
 }
 
 uint32_t disk_reach(const Drover__ClusterState *record, const Drover__DiskRecord *disk)

@@ -54,6 +54,11 @@ bool disk_copy_usable(const Drover__DiskRecord *disk, uint64_t host_id)
     return true;
 }
 
+bool disk_copy_recovers(const Drover__DiskCopy *copy)
+{
+    return copy != NULL && copy->given_up && copy->half_filled && !copy->restarted;
+}
+
 bool disk_copy_sound(const Drover__DiskRecord *disk, const Drover__HostRecord *host)
 {
     return disk_copy_usable(disk, host->host_id) && (host->storage == NULL || pool_works_on(host, disk->pool_id));

@@ -26,6 +26,11 @@ const Drover__DiskCopy *disk_copy_other(const Drover__DiskRecord *disk, uint64_t
  * replica is better: a flush reaches the peer's disk a moment later, and all hosts may lose power in that moment.
  */
 bool disk_copy_usable(const Drover__DiskRecord *disk, uint64_t host_id);
+/*
+ * DRBD has detached the replica under its running VM, and resyncs it in place. Until then it is both `given_up` and `half_filled`:
+ * only its peer counts, but the VM stays. A reboot ends the attempt. `copy` may be NULL.
+ */
+bool disk_copy_recovers(const Drover__DiskCopy *copy);
 /* It is usable, and the host reports no problem with its storage. */
 bool disk_copy_sound(const Drover__DiskRecord *disk, const Drover__HostRecord *host);
 /* The host has a replica that is not being removed. */

@@ -9,6 +9,9 @@ static const char *state_name(const Drover__DiskRecord *disk, const Drover__Disk
     if (replica_move_fills(disk, copy->host_id)) {
         return "copying";
     }
+    if (disk_copy_recovers(copy)) {
+        return "filling";
+    }
     switch (copy->state) {
     case COPY_STATE(MAKING):
         return "making";
@@ -42,7 +45,7 @@ struct disk_location disk_location_at(const Drover__DiskRecord *disk, size_t ind
 const char *disk_location_problem(const Drover__DiskRecord *disk, size_t index)
 {
     const Drover__DiskCopy *copy = disk->copies[index];
-    switch (copy->state) {
+    switch (disk_copy_recovers(copy) ? COPY_STATE(FILLING) : copy->state) {
     case COPY_STATE(MAKING):
         return "is being created";
     case COPY_STATE(FILLING):

@@ -70,7 +70,8 @@ bool lost_blocks_is_clear(const Drover__LostRange *range, uint64_t host_id)
 bool lost_blocks_host_has(const Drover__DiskRecord *disk, uint64_t snapshot_id, uint64_t host_id)
 {
     if (snapshot_id == 0) {
-        return disk_copy_usable(disk, host_id);
+        /* A recovering replica lacks only blocks that were just written, which its peer can read. */
+        return disk_copy_usable(disk, host_id) || disk_copy_recovers(disk_copy(disk, host_id));
     }
     const Drover__DiskSnapshot *snapshot = snapshot_find(disk, snapshot_id);
     const Drover__SnapshotCopy *copy = snapshot != NULL ? snapshot_copy(snapshot, host_id) : NULL;

@@ -163,6 +163,31 @@ static bool remove_copy(struct look *look)
     return look->own->reserved || look->own->kept || order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);
 }
 
+/* Its VM goes on without it until it leaves the host. */
+static bool is_abandoned(const Drover__DiskCopy *copy)
+{
+    return copy->given_up && !disk_copy_recovers(copy);
+}
+
+/*
+ * After a read error, DRBD detaches the VM's own replica, and acknowledges writes without it. The log must know until the resync
+ * has ended, or another failure would make this replica overwrite its peer. So no order delays the report.
+ */
+static void report_recovery(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    if (!look->view->settled || !seen->leads || look->owner_id != look->own->host_id ||
+        seen->link != DISK_LINK_CONNECTED || seen->other != DISK_DATA_WHOLE) {
+        return;
+    }
+    if (seen->own == DISK_DATA_WHOLE) {
+        (void)(disk_copy_recovers(look->own) && say(look, DISK_WORD_CURRENT, look->own, ""));
+    } else if (is_source(look) && is_current(look->other) && look->disk->task == NULL &&
+               cluster_state_view(look->state)->level >= 4) {
+        (void)say(look, DISK_WORD_READY, look->own, "");
+    }
+}
+
 /*
  * This host's storage has failed under a VM, which can go on by the other copy. The log is told first: this host may be lost next, and what
  * it has would be taken for current after a power cut of both.
@@ -170,7 +195,7 @@ static bool remove_copy(struct look *look)
 static bool give_up(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
-    if (look->own->given_up) {
+    if (is_abandoned(look->own)) {
         return seen->attached && seen->link == DISK_LINK_CONNECTED && seen->other == DISK_DATA_WHOLE &&
                order(look, DISK_ORDER_GIVE_UP);
     }
@@ -207,7 +232,8 @@ static bool step_aside(struct look *look)
 static bool leave_given_up(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
-    if (seen->attached || !is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND)) {
+    bool has_data = seen->attached && (!seen->leads || seen->own == DISK_DATA_WHOLE);
+    if (has_data || !is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND)) {
         return false;
     }
     if (seen->link != DISK_LINK_OFF) {
@@ -241,7 +267,7 @@ static bool attach(struct look *look)
 static bool make_copy(struct look *look)
 {
     bool making = is(look->own, DROVER__COPY_STATE__COPY_STATE_MAKING);
-    if (look->own->given_up) {
+    if (is_abandoned(look->own)) {
         return false;
     }
     if (!look->seen->made) {
@@ -812,8 +838,12 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     /* A VMM that has yet to switch to its moved disk does not hold it, and cannot migrate without it. */
     look.entitled = look.entitled &&
                     (!is_left(host, vm, seen) || pool_move_of_vm(cluster_state_view(state), disk->vm_id) != NULL);
-    if (look.own == NULL || seen->busy) {
+    if (look.own == NULL) {
         return; /* nothing that is here without a record is touched: the state may be an old one */
+    }
+    report_recovery(&look);
+    if (seen->busy) {
+        return;
     }
     Drover__DiskCopy stand_in;
     if (look.other != NULL) {
@@ -841,7 +871,7 @@ bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord
     /* Without its own data the guest goes on by the other copy alone, which no record says. After an unreadable sector it gets
      * them back: that copy is being filled, and the VM is well. */
     const Drover__DiskCopy *own = disk_copy(disk, host_id);
-    bool fails = own != NULL && own->given_up ? seen->attached : seen->failing || seen->own == DISK_DATA_UNKNOWN;
+    bool fails = own != NULL && is_abandoned(own) ? seen->attached : seen->failing || seen->own == DISK_DATA_UNKNOWN;
     return vm != NULL && vm->owner_host_id == host_id && fails && seen->primary && seen->link == DISK_LINK_CONNECTED &&
            seen->other == DISK_DATA_WHOLE && is_current(disk_copy_other(disk, host_id));
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which copy of a disk counts, from its making to its end. */
+#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/storage/disk.h"
@@ -320,11 +321,8 @@ static void add_disk(struct world *world, uint64_t vm_id, const char *name)
     assert_done(world_apply(world, &command));
 }
 
-/* Else no host could start with the state that the cluster has in between: all rules are checked after each command. */
-static void test_a_vm_that_runs_waits_for_a_disk_that_is_being_made(void **state)
+static uint64_t running_newest_web(struct world *world)
 {
-    enum { LOG = 2 };
-    struct world *world = *state;
     Drover__VmAssign order = DROVER__VM_ASSIGN__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
     disk_world_hosts(world, 2);
@@ -336,6 +334,37 @@ static void test_a_vm_that_runs_waits_for_a_disk_that_is_being_made(void **state
     command.vm_assign = &order;
     assert_done(world_apply(world, &command));
     assert_done(world_started(world, vm_id, 1, 1));
+    return vm_id;
+}
+
+static void test_a_recovering_replica_is_out_of_date_once_its_disk_is_unplugged(void **state)
+{
+    struct world *world = *state;
+    Drover__VmUpdate update = DROVER__VM_UPDATE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    uint64_t vm_id = update.vm_id = running_newest_web(world);
+    Drover__VmSpec spec = *world_vm(world, vm_id)->spec;
+    spec.n_disks = 0;
+    update.spec = vm_affinity_take(world_vm(world, vm_id), &spec);
+    command.what_case = DROVER__COMMAND__WHAT_VM_UPDATE;
+    command.vm_update = &update;
+    assert_done(disk_world_ready(world, WEB, 1));
+    assert_done(world_apply(world, &command));
+    drover__vm_spec__free_unpacked(update.spec, NULL);
+    assert_true(disk_copy_recovers(disk_copy(disk_world_disk(world, WEB), 1)));
+    assert_done(world_begin(world, vm_id, 2));
+    assert_done(world_ready(world, vm_id));
+    assert_done(world_migrated(world, vm_id));
+    assert_int_equal(disk_world_disk(world, WEB)->vm_id, 0);
+    assert_int_equal(disk_world_state(world, WEB, 1), BEHIND);
+}
+
+/* Else no host could start with the state that the cluster has in between: all rules are checked after each command. */
+static void test_a_vm_that_runs_waits_for_a_disk_that_is_being_made(void **state)
+{
+    enum { LOG = 2 };
+    struct world *world = *state;
+    uint64_t vm_id = running_newest_web(world);
     assert_done(disk_world_create(world, "log", GIB, 2));
     add_disk(world, vm_id, "log");
     assert_done(disk_world_made(world, LOG, 1));
@@ -874,6 +903,7 @@ int main(void)
         STATE_TEST(test_a_copy_is_given_up_only_for_a_better_one),
         STATE_TEST(test_after_a_power_cut_of_all_a_copy_that_was_given_up_does_not_count),
         STATE_TEST(test_a_vm_that_runs_waits_for_a_disk_that_is_being_made),
+        STATE_TEST(test_a_recovering_replica_is_out_of_date_once_its_disk_is_unplugged),
         STATE_TEST(test_a_new_disk_for_a_vm_that_runs_is_made_where_it_runs),
         STATE_TEST(test_a_vm_takes_over_by_the_entry_that_leaves_the_dead_host_behind),
         STATE_TEST(test_no_vm_starts_on_a_copy_that_is_behind),

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "tests/unit/support/disk_world.h"
 
@@ -647,6 +649,75 @@ static void test_a_detached_peer_reports_itself_before_it_is_attached_again(void
     assert_false(plan.order.unless_dropped);
 }
 
+/* Host 1 after a read error, which the log knows of. */
+static struct disk_seen detach_under_vm(struct world *world)
+{
+    struct disk_seen seen = writing();
+    run_web(world);
+    seen.leads = seen.busy = true;
+    seen.attached = false;
+    seen.own = DISK_DATA_UNKNOWN;
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_READY);
+    assert_int_equal(disk_world_ready(world, WEB, 2), DROVER_ECONFLICT); /* not the VM's host */
+    assert_done(disk_world_ready(world, WEB, 1));
+    seen.busy = false;
+    return seen;
+}
+
+static void test_only_the_peer_counts_until_a_detached_replica_has_recovered(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = detach_under_vm(world);
+    assert_false(disk_copy_usable(disk_world_disk(world, WEB), 1));
+    assert_false(disk_has_failed_on(disk_world_disk(world, WEB), 1));
+    assert_int_equal(disk_world_behind(world, WEB, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_behind(world, WEB, 2, 2), DROVER_EWRONGSTATE);
+    assert_false(plan_of(world, 2, &(struct disk_seen){.made = true}).order.unless_dropped);
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_ATTACH);
+
+    seen.attached = true;
+    seen.own = DISK_DATA_EMPTY;
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_NONE);
+    assert_false(disk_plan_fails(world->state, disk_world_disk(world, WEB), &seen, 1));
+
+    seen.own = DISK_DATA_WHOLE;
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
+    assert_done(disk_world_current(world, WEB, 1, 1));
+    assert_true(disk_copy_usable(disk_world_disk(world, WEB), 1));
+    assert_int_equal(disk_world_disk(world, WEB)->writer_host_id, 1);
+}
+
+static void test_a_replica_that_stays_detached_is_abandoned(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = detach_under_vm(world);
+    assert_true(disk_plan_fails(world->state, disk_world_disk(world, WEB), &seen, 1));
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.fails = true}).word.kind, DISK_WORD_BEHIND);
+    assert_done(disk_world_behind(world, WEB, 1, 1));
+    assert_true(disk_has_failed_on(disk_world_disk(world, WEB), 1));
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_NONE);
+    assert_int_equal(disk_world_current(world, WEB, 1, 1), DROVER_ECONFLICT);
+}
+
+static void test_a_recovering_replica_is_closed_without_a_flush_after_its_vm_has_left(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = detach_under_vm(world);
+    assert_done(world_begin(world, 1, 2));
+    assert_done(world_ready(world, 1));
+    assert_done(world_migrated(world, 1));
+    assert_true(disk_copy(disk_world_disk(world, WEB), 1)->half_filled);
+
+    seen.attached = seen.suspended = true;
+    seen.held = false;
+    seen.own = DISK_DATA_EMPTY;
+    seen.link = DISK_LINK_OFF;
+    const struct disk_plan plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_DEMOTE);
+    assert_true(plan.order.alone);
+}
+
 static void test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail(void **state)
 {
     struct world *world = *state;
@@ -808,6 +879,9 @@ int main(void)
         STATE_TEST(test_a_peer_that_is_ready_at_once_holds_up_no_write_and_no_start),
         STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
         STATE_TEST(test_a_detached_peer_reports_itself_before_it_is_attached_again),
+        STATE_TEST(test_only_the_peer_counts_until_a_detached_replica_has_recovered),
+        STATE_TEST(test_a_replica_that_stays_detached_is_abandoned),
+        STATE_TEST(test_a_recovering_replica_is_closed_without_a_flush_after_its_vm_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
