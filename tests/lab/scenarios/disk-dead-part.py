@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("storage", "node-agent/storage", "node-agent/agent")
-FRESH = SPOILS = True
+FRESH = SPOILS = LONG = True
 FIRST_MIB = 448
 SIZES_MIB = {"one": 64, "two": 288, "three": 96}  # the third one finds no room on the first device
 MAKE = """set -e
