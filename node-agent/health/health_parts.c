@@ -76,15 +76,15 @@ static void add_arrays(const char *root, json_t *arrays)
         bool stopped =
             health_files_says(folder, "md/array_state", "inactive") ||
             (health_files_says(folder, "md/array_state", "broken") && health_files_number(folder, "md/degraded") == 0);
-        (void)json_array_append_new(
-            arrays, with_members(root, folder,
-                                 json_pack("{s:o, s:o, s:I, s:b, s:b}", "name", health_files_text("%s", name), "part",
-                                           health_files_text(health_files_line(folder, "md/level", line)[0] != '\0'
-                                                                 ? "array /dev/%s (%s)"
-                                                                 : "array /dev/%s%s",
-                                                             name, line),
-                                           "missing", health_files_number(folder, "md/degraded"), "rebuilds", rebuilds,
-                                           "stopped", stopped)));
+        json_t *part = health_files_text(health_files_line(folder, "md/level", line)[0] != '\0' ? "array /dev/%s (%s)"
+                                                                                                : "array /dev/%s%s",
+                                         name, line);
+        json_t *array = with_members(root, folder,
+                                     json_pack("{s:o, s:o, s:b, s:b}", "name", health_files_text("%s", name), "part",
+                                               part, "rebuilds", rebuilds, "stopped", stopped));
+        /* After the members, or one that fails in between would look like a faulty spare of a complete array. */
+        (void)json_object_set_new(array, "missing", json_integer(health_files_number(folder, "md/degraded")));
+        (void)json_array_append_new(arrays, array);
     }
     globfree(&found);
     /* Of the few controllers whose drivers tell. */
