@@ -19,13 +19,15 @@
 #define LOOK_MS     2000u
 #define FULL_BYTES  (UINT64_C(32) << 20) /* less than two of restic's files */
 #define NOISE_BYTES 4096u /* Go wakes its own threads by single bytes through a pipe, which count as read */
+#define JOIN_S      2
 #define FULL_MS     30000u
 #define STANDING_MS 900000u
 #define GONE_MS     300000u /* a NAS may start anew meanwhile */
 #define ANSWER_MS   30000u  /* a folder that has said nothing for so long is not there */
 
-/* Asks the folder's file system: NFS may keep it waiting for good, whatever its options say, so nobody waits for it. */
+/* Asks the folder's file system: NFS may keep it waiting for good, whatever its options say, so nobody waits long for it. */
 struct probe {
+    pthread_t thread;
     char folder[LIMIT_PATH_SIZE];
     pthread_mutex_t lock;
     pthread_cond_t ends;
@@ -145,7 +147,6 @@ static void *probe_run(void *owner)
 
 static struct probe *probe_start(const char *folder)
 {
-    pthread_t thread;
     struct probe *probe = calloc(1, sizeof(*probe));
     if (probe == NULL) {
         return NULL;
@@ -156,13 +157,25 @@ static struct probe *probe_start(const char *folder)
     probe->owners = 2;
     probe->free_bytes = STALL_GONE - 1; /* not known yet */
     probe->answered_ms = clock_now_ms();
-    if (pthread_create(&thread, NULL, probe_run, probe) != 0) {
+    if (pthread_create(&probe->thread, NULL, probe_run, probe) != 0) {
         probe->owners = 1;
         probe_leave(probe);
         return NULL;
     }
-    (void)pthread_detach(thread);
     return probe;
+}
+
+/* Only a thread that hangs is left behind, to race with the exit of the process. */
+static void probe_end(struct probe *probe)
+{
+    pthread_t thread = probe->thread;
+    struct timespec until;
+    probe_leave(probe);
+    (void)clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += JOIN_S;
+    if (pthread_timedjoin_np(thread, NULL, &until) != 0) {
+        (void)pthread_detach(thread);
+    }
 }
 
 static uint64_t free_bytes(struct probe *probe, uint64_t now_ms)
@@ -209,7 +222,7 @@ struct stall *stall_watch(pid_t pid, const char *folder)
     (void)pthread_mutex_init(&stall->lock, NULL);
     (void)pthread_cond_init(&stall->ends, NULL);
     if (pthread_create(&stall->thread, NULL, watch, stall) != 0) {
-        probe_leave(probe);
+        probe_end(probe);
         free(stall);
         return NULL;
     }
@@ -226,7 +239,7 @@ int stall_end(struct stall *stall)
     (void)pthread_cond_signal(&stall->ends);
     (void)pthread_mutex_unlock(&stall->lock);
     (void)pthread_join(stall->thread, NULL);
-    probe_leave(stall->probe);
+    probe_end(stall->probe);
     int reason = stall->reason;
     (void)pthread_cond_destroy(&stall->ends);
     (void)pthread_mutex_destroy(&stall->lock);
