@@ -25,7 +25,7 @@
 #define GONE_MS     300000u /* a NAS may start anew meanwhile */
 #define ANSWER_MS   30000u  /* a folder that has said nothing for so long is not there */
 
-/* Asks the folder's file system: NFS may keep it waiting for good, whatever its options say, so nobody waits long for it. */
+/* Queries the directory's file system. NFS can block that indefinitely, so callers wait only briefly for it. */
 struct probe {
     pthread_t thread;
     char folder[LIMIT_PATH_SIZE];

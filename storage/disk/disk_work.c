@@ -624,7 +624,7 @@ static int attach(struct step *step)
             return error;
         }
     }
-    error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts that one by itself */
+    error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts this resync itself */
     error = error != 0 ? error : drbd_make(&step->control, step->names.resource.text, step->names.minor);
     if (error == 0) {
         error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
