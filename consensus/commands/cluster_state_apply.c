@@ -96,6 +96,9 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : apply_migration_pending_follow(step);
     rv = rv != 0 ? rv : apply_migration_tries_follow(step);
     rv = rv != 0 ? rv : apply_pool_move_follow(step);
+    if (rv == 0) {
+        apply_disk_vm_follow_closed(step);
+    }
     rv = rv != 0 ? rv : apply_disk_plug(step);
     rv = rv != 0 ? rv : apply_bin_evict(step);
     rv = rv != 0 ? rv : apply_replica_move_follow(step);

@@ -683,6 +683,16 @@ void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool 
     }
 }
 
+void disk_engine_unblock(const struct disk_engine *engine, const char *uid)
+{
+    char path[sizeof(DRBD_HOLD_PREFIX) + 16];
+    const struct disk *disk = find_anywhere(engine, uid);
+    if (disk != NULL) {
+        (void)snprintf(path, sizeof(path), DRBD_HOLD_PREFIX "minor-%u", disk->minor);
+        (void)unlink(path); /* the caller repeats it */
+    }
+}
+
 bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer)
 {
     const struct disk *disk = find_anywhere(engine, uid);
@@ -985,6 +995,8 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
         .held = disk->held,
         .suspended = is_suspended(disk),
         .failing = disk->failing || (state->configured && state->disk == DRBD_DISK_FAILED),
+        .blocked = state->primary && state->disk == DRBD_DISK_FAILED && state->peer_disk == DRBD_DISK_UP_TO_DATE,
+        .no_data = state->suspended && state->link == DRBD_LINK_CONNECTED,
         .link = link_of(disk),
         .two_writers = disk->two_writers,
         .patient = disk->patient,

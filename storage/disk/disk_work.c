@@ -66,6 +66,8 @@
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
 #define HELPER_NAME      "drbd-helper"
 #define HELPER_MOST      79u /* of the parameter */
+/* Five minutes. An order that waits for the helper holds DRBD's lock, without which a restarted droverd cannot find its disks. */
+#define HOLD_DS "3000"
 
 _Static_assert(DISK_MINOR_FIRST == REPLICATED_MINOR_FIRST, "writers recognise DRBD's devices by their minors");
 
@@ -179,7 +181,15 @@ static int set_helper(struct step *step)
                    "#!/bin/sh\n"
                    "# Written by droverd. The kernel's DRBD asks it: HANDLER RESOURCE, "
                    "or HANDLER minor-N.\n"
-                   "if [ -e \"%s/$2\" ]; then exit 0; fi\n"
+                   "if [ -e \"%s/$2\" ]; then\n"
+                   "    [ \"$1\" = local-io-error ] || exit 0\n"
+                   "    hold=" DRBD_HOLD_PREFIX "$2\n"
+                   "    : >\"$hold\"\n"
+                   "    n=0\n"
+                   "    while [ -e \"$hold\" ] && [ $((n += 1)) -le " HOLD_DS " ] &&\n"
+                   "        grep -q \"^${2#minor-}: .* ro:Primary/.* ds:Failed/UpToDate\" /proc/drbd; do sleep 0.1; done\n"
+                   "    exec rm -f \"$hold\"\n"
+                   "fi\n"
                    "case $2 in\n"
                    "drover-*)\n"
                    "    [ \"$1\" = fence-peer ] || exit 0\n"
@@ -1726,6 +1736,7 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_SNAPSHOT:
         return disk_snapshot_run(work, result);
     case DISK_WORK_PACE:
+        (void)set_helper(&step); /* the first job after an update; each order tries again */
         return set_paces(result);
     case DISK_WORK_MEASURE:
         pool_measure(work->pool, pool_directory(work->pool, work->folder).path, false);

@@ -91,7 +91,7 @@ enum {
     NET_RESYNC_HASH_AFTER_CRASH_ONLY = 33,
 };
 #define METADATA_FLEXIBLE (-2)
-#define ON_ERROR_DETACH   2u
+#define ON_ERROR_HELPER   1u /* and detach */
 #define FENCING_STONITH   2u
 #define SUSPEND_IO        1u
 #define PROTOCOL_C        3u
@@ -501,6 +501,7 @@ int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct res
     begin(&message, control->family, COMMAND_DISK_OPTIONS, minor);
     struct nlattr *part = netlink_nest_start(&message, PART_DISK);
     put_pace(&message, pace);
+    netlink_put_u32(&message, DISK_ON_ERROR, ON_ERROR_HELPER); /* an older release may have attached it */
     netlink_nest_end(&message, part);
     return ask(control, &message);
 }
@@ -532,7 +533,7 @@ int drbd_attach(struct drbd_control *control, const char *resource, uint32_t min
     netlink_put_string(&message, DISK_DATA, data);
     netlink_put_string(&message, DISK_METADATA, metadata);
     netlink_put_u32(&message, DISK_METADATA_INDEX, (uint32_t)METADATA_FLEXIBLE);
-    netlink_put_u32(&message, DISK_ON_ERROR, ON_ERROR_DETACH);
+    netlink_put_u32(&message, DISK_ON_ERROR, ON_ERROR_HELPER);
     netlink_put_u32(&message, DISK_FENCING, FENCING_STONITH);
     netlink_put_u32(&message, DISK_LOG_EXTENTS, LOG_EXTENTS);
     put_pace(&message, &settings->pace);

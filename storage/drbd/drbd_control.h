@@ -15,6 +15,11 @@
 
 #define DRBD_NAME_SIZE    64u
 #define DRBD_ADDRESS_SIZE 128u
+/*
+ * After a local I/O error, DRBD runs its helper on the thread that sends requests to the peer, so later writes wait for it.
+ * On a primary with an UpToDate peer, the helper creates this file, followed by "minor-N", and waits until that is removed.
+ */
+#define DRBD_HOLD_PREFIX "/run/drover-hold-"
 
 /* Errors are -errno, or DRBD's own: -(1000 + N) for its positive numbers, and -900 - N
  * for -N. */

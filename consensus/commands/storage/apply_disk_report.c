@@ -125,8 +125,8 @@ static int set_recovering(struct apply_step *step, const Drover__DiskRecord *bef
 static bool may_recover(const struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id)
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
-    return step->record->level >= 4 && disk->task == NULL && step_disk_open_host(step, disk) == host_id &&
-           disk_copy_usable(disk, host_id) && other != NULL && disk_copy_usable(disk, other->host_id);
+    return step->record->level >= 4 && step_disk_open_host(step, disk) == host_id &&
+           (disk_copy_usable(disk, host_id) || disk_copy_recovers(disk_copy(disk, host_id))) && other != NULL && disk_copy_usable(disk, other->host_id);
 }
 
 int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *order)

@@ -357,34 +357,42 @@ static bool was_awaited(const Drover__VmRecord *before, const Drover__DiskRecord
     return awaited;
 }
 
-/* Its host could do nothing with it while the VM was there. */
-static void leave_given_up(struct apply_step *step, Drover__DiskRecord *disk, uint64_t owner_id)
+/* Its host could do nothing with it while the VM was there. Returns whether there was such a replica. */
+static bool leave_given_up(struct apply_step *step, Drover__DiskRecord *disk, uint64_t owner_id)
 {
+    bool found = false;
     for (size_t i = 0; i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];
         if (copy->given_up && copy->host_id != owner_id) {
             apply_disk_vm_left_behind(step, disk, copy->host_id, EVENT_ARGUMENTS(.why = REASON_OF(copy, why)));
+            found = true;
         }
     }
+    return found;
 }
 
-/* The same for the disks that were unplugged. */
-static int follow_unplugged(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *now)
+/* Shows them to apply_disk_vm_follow_closed(), also if they stay the VM's for its next start. */
+static int edit_unplugged(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *now)
 {
     for (size_t i = 0; step->record->level >= 4 && i < before->spec->n_disks; i++) {
         const Drover__DiskRecord *used = step_disk(step, before->spec->disks[i]->disk_id);
         const Drover__DiskCopy *copy = used != NULL ? disk_copy(used, before->owner_host_id) : NULL;
-        if (copy == NULL || !copy->given_up || spec_has(now->spec, used->disk_id)) {
-            continue;
-        }
-        Drover__DiskRecord *disk = step_disk_edit(step, used->disk_id);
-        if (disk == NULL) {
+        if (copy != NULL && copy->given_up && !spec_has(now->spec, used->disk_id) &&
+            step_disk_edit(step, used->disk_id) == NULL) {
             return -ENOMEM;
         }
-        leave_given_up(step, disk, 0);
-        step_disk_settle(step, disk);
     }
     return 0;
+}
+
+void apply_disk_vm_follow_closed(struct apply_step *step)
+{
+    for (size_t i = 0; step->record->level >= 4 && i < step->disks.count; i++) {
+        Drover__DiskRecord *disk = step->disks.at[i];
+        if (leave_given_up(step, disk, step_disk_open_host(step, disk))) {
+            step_disk_settle(step, disk);
+        }
+    }
 }
 
 /* `vm` is the record of the run that has ended. Opening the disk has flushed all earlier writes on both replicas. */
@@ -425,7 +433,7 @@ static int follow_owner(struct apply_step *step, const Drover__VmRecord *before,
             note_durability(disk, before);
         }
         if (disk != NULL) {
-            leave_given_up(step, disk, now->owner_host_id);
+            (void)leave_given_up(step, disk, disk->task != NULL ? disk->task->host_id : now->owner_host_id);
             step_disk_settle(step, disk);
         }
     }
@@ -637,7 +645,7 @@ int apply_disk_vm_follow(struct apply_step *step, const Drover__Command *command
         const Drover__VmRecord *before =
             step->record->vms[record_vm_position(step->record, now->vm_id)];
         rv = follow_description(step, before, now);
-        rv = rv != 0 ? rv : follow_unplugged(step, before, now);
+        rv = rv != 0 ? rv : edit_unplugged(step, before, now);
         rv = rv != 0 ? rv : follow_owner(step, before, now);
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;

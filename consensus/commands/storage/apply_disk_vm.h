@@ -16,6 +16,8 @@ int apply_disk_vm_describe(struct apply_step *step, Drover__Command *command);
 
 /* Makes those that it asks for, and follows what the command has done to VMs. */
 int apply_disk_vm_follow(struct apply_step *step, const Drover__Command *command);
+/* A replica that its disk went on without is out of date once no VM or task has the disk open there. */
+void apply_disk_vm_follow_closed(struct apply_step *step);
 
 /* It is shut down on purpose, and has no VMs: those elsewhere need not wait for its copies. */
 int apply_disk_vm_host_left(struct apply_step *step, uint64_t host_id, const char *cause);

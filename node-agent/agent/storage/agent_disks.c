@@ -99,7 +99,7 @@ struct entry {
     uint64_t fills_ms;    /* since when it is to be filled, or the cluster is asked for that; 0: it is not */
     bool is_filled;       /* something comes */
     unsigned refusals;    /* as in disk_view */
-    uint64_t ready_index, behind_index; /* the same */
+    uint64_t ready_index, behind_index, blocked_index; /* the same */
     uint64_t ready_ms;    /* when it was last reported ready */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
@@ -1187,6 +1187,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .compare_again_ms = entry->compare_again_ms,
         .ready_index = entry->ready_index,
         .behind_index = entry->behind_index,
+        .blocked_index = entry->blocked_index,
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
@@ -1209,6 +1210,10 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;
+    entry->blocked_index = plan.blocked_index;
+    if (plan.unblock) {
+        disk_engine_unblock(part->engine, disk->uid);
+    }
     entry->ready_index = disk_plan_ready_index(&seen, &view, &plan);
     entry->linked_ms = plan.order.kind == DISK_ORDER_CONNECT ? now_ms : entry->linked_ms;
     if (plan.order.kind == DISK_ORDER_CONNECT && (seen.link == DISK_LINK_REFUSED || plan.order.forget)) {

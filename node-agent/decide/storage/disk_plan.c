@@ -29,6 +29,8 @@
 #define REFUSALS_PAIRED_MAX 30u
 /* New replicas that one host verifies at a time. */
 #define VERIFIED_AT_ONCE 2u
+/* DRBD's helper starts to wait only after the state has changed. */
+#define UNBLOCK_AGAIN_MS 100u
 
 /* All that one look rests on. */
 struct look {
@@ -170,8 +172,8 @@ static bool is_abandoned(const Drover__DiskCopy *copy)
 }
 
 /*
- * After a read error, DRBD detaches the VM's own replica, and acknowledges writes without it. The log must know until the resync
- * has ended, or another failure would make this replica overwrite its peer. So no order delays the report.
+ * The log must know of a detached replica until its resync has ended, or another failure would make it overwrite its peer.
+ * `drbdsetup detach` blocks no writes, so no order delays the report.
  */
 static void report_recovery(struct look *look)
 {
@@ -182,8 +184,7 @@ static void report_recovery(struct look *look)
     }
     if (seen->own == DISK_DATA_WHOLE) {
         (void)(disk_copy_recovers(look->own) && say(look, DISK_WORD_CURRENT, look->own, ""));
-    } else if (is_source(look) && is_current(look->other) && look->disk->task == NULL &&
-               cluster_state_view(look->state)->level >= 4) {
+    } else if (is_source(look) && is_current(look->other) && cluster_state_view(look->state)->level >= 4) {
         (void)say(look, DISK_WORD_READY, look->own, "");
     }
 }
@@ -286,7 +287,7 @@ static bool make_copy(struct look *look)
         if (lost_blocks_bar_resync(look->disk, look->other) && look->seen->link != DISK_LINK_OFF) {
             return order(look, DISK_ORDER_DISCONNECT); /* the bad sector would detach it again at once */
         }
-        return attach(look);
+        return look->seen->blocked || attach(look);
     }
     if (making && !look->own->made) {
         return say(look, DISK_WORD_MADE, look->own, "");
@@ -814,6 +815,36 @@ static void postpone_resync(struct look *look, Drover__DiskCopy *stand_in)
     }
 }
 
+/*
+ * Rule: after a read error, writes continue on the peer only once the log has that replica as the only one in sync. The entry must be
+ * newer than the error, so that it voids a pending report of an earlier recovery.
+ */
+static bool keep_blocked(struct look *look)
+{
+    const Drover__DiskCopy *own = look->own;
+    if (!look->seen->blocked) {
+        return false;
+    }
+    look->plan->blocked_index = look->view->blocked_index != 0 ? look->view->blocked_index : own->changed_index;
+    bool counts = disk_copy_recovers(own) ? own->changed_index == look->plan->blocked_index
+                                          : disk_copy_usable(look->disk, own->host_id);
+    if (!counts || look->owner_id != own->host_id || cluster_state_view(look->state)->level < 4) {
+        look->plan->unblock = true;
+        look->plan->wake_ms = look->view->now_ms + UNBLOCK_AGAIN_MS;
+        return false;
+    }
+    if (!look->view->settled) {
+        return true;
+    }
+    if (look->other != NULL && disk_copy_usable(look->disk, look->other->host_id)) {
+        return say(look, DISK_WORD_READY, own, "");
+    }
+    if (is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING) && !look->seen->peer_unchecked && !is_for_other_pair(look)) {
+        return say(look, DISK_WORD_CURRENT, look->other, "");
+    }
+    return look->seen->busy || order(look, DISK_ORDER_DISCONNECT); /* DRBD then suspends the writes */
+}
+
 void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord *disk,
                     const struct disk_seen *seen, const struct disk_view *view,
                     struct disk_plan *ret_plan)
@@ -841,6 +872,10 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     if (look.own == NULL) {
         return; /* nothing that is here without a record is touched: the state may be an old one */
     }
+    look.other_host = look.other != NULL ? cluster_state_host(state, look.other->host_id) : NULL;
+    if (keep_blocked(&look)) {
+        return;
+    }
     report_recovery(&look);
     if (seen->busy) {
         return;
@@ -848,7 +883,6 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     Drover__DiskCopy stand_in;
     if (look.other != NULL) {
         postpone_resync(&look, &stand_in);
-        look.other_host = cluster_state_host(state, look.other->host_id);
         look.moves = vm != NULL && vm->migration != NULL &&
                      receives(vm->migration, look.own->host_id) !=
                          receives(vm->migration, look.other->host_id);
@@ -879,8 +913,9 @@ bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord
 bool disk_plan_stuck(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id, bool before)
 {
     const Drover__DiskCopy *own = disk_copy(disk, host_id);
-    bool goes_on = seen->link == DISK_LINK_CONNECTED && !seen->suspended;
-    return own != NULL && own->given_up && seen->primary && !goes_on && (before || seen->link == DISK_LINK_REFUSED);
+    bool goes_on = seen->link == DISK_LINK_CONNECTED && !seen->suspended && !seen->no_data;
+    return own != NULL && own->given_up && seen->primary && !goes_on &&
+           (before || seen->no_data || seen->link == DISK_LINK_REFUSED);
 }
 
 bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id)

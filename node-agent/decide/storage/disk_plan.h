@@ -55,6 +55,8 @@ struct disk_seen {
     bool held;      /* a program has it open */
     bool suspended; /* writes wait, for word that the other copy does not count */
     bool failing;   /* this host's own storage does not answer, or gives errors */
+    bool blocked;   /* DRBD is detaching this replica after an error, and writes may wait for `unblock` */
+    bool no_data;   /* requests wait although the link is up: both replicas have been detached */
     enum disk_link link;
     bool two_writers; /* the link allows both sides to be primary */
     bool patient;     /* a write may take the other side long: a copy is being filled */
@@ -102,6 +104,8 @@ struct disk_word {
 struct disk_plan {
     /* The peer's `changed_index` when it was reported out of date; 0: this host has taken part in a later resync. */
     uint64_t behind_index;
+    uint64_t blocked_index; /* this replica's `changed_index` when it was first seen `blocked`; 0: it is not */
+    bool unblock;
     struct disk_order order; /* NONE: nothing to do now. Borrows from the state, and from `seen`. */
     struct disk_word word;
     uint64_t wake_ms;        /* to look again then; 0: when something changes */
@@ -121,6 +125,7 @@ struct disk_view {
     uint64_t compare_again_ms; /* a comparison that has time goes on then */
     uint64_t ready_index;      /* from disk_plan_ready_index() */
     uint64_t behind_index;     /* from the previous plan */
+    uint64_t blocked_index;    /* the same */
     bool relink;               /* the link waits for long: the record may have other addresses than it */
     unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */

@@ -21,9 +21,10 @@ MEMORY_MIB, NAME = drive.MEMORY_MIB, drive.NAME
 class BadDrive:
     """Places are in MiB on the VM's disk, between the server's records and its heartbeats."""
 
-    def __init__(self, s: Scenario) -> None:
+    def __init__(self, s: Scenario, on_peer_too: bool = False) -> None:
         self.s, (self.host, self.peer, self.third) = s, s.lab.hosts
-        s.cluster.ask("storage", "add", self.host.name, self.host.run(drive.GIVE, timeout=120).out.strip())
+        for host in s.lab.hosts[:2 if on_peer_too else 1]:
+            s.cluster.ask("storage", "add", host.name, host.run(drive.GIVE, timeout=120).out.strip())
         s.cluster.ask("disk", "create", NAME, own_disks.SIZE, "--on", self.host.name, "--on", self.peer.name)
         self.guest = own_disks.create_vm(s, size=NAME, more=replica_moves.FEW_HEARTBEATS)
         self.guest.writer.pause_s = 0.5
@@ -38,11 +39,12 @@ class BadDrive:
         self.guest.host.run(f"dd of={self.device} bs=4k seek={place * 256 + first_block} iflag=fullblock oflag=direct status=none",
                             stdin=sector * 8 * blocks, timeout=120)
 
-    def spoil(self, place: int) -> None:
+    def spoil(self, place: int, host: Host | None = None) -> None:
         """Its first 4 KiB become unreadable, instead of the place before."""
-        sector = drive.find_sector(self.host, self.device.rpartition("-")[2], place)
-        self.s.say(f"{self.host.name} cannot read the block at {place} MiB")
-        self.host.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {drive.SETTINGS}/opts")
+        host = host or self.host
+        sector = drive.find_sector(host, self.device.rpartition("-")[2], place)
+        self.s.say(f"{host.name} cannot read the block at {place} MiB")
+        host.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {drive.SETTINGS}/opts")
 
     def check_guest_reads(self, place: int, text: str = "", sector: int = 0) -> None:
         with contextlib.closing(records.Client(self.guest.address, 120)) as client:

@@ -20,6 +20,7 @@ NAME, DEVICE_MIB, PLACE_MIB = "scratched", 640, 40  # PLACE: between the server'
 HEAD_MIB = 516  # of a volume, before what the VM sees
 CHUNK = 65536
 DELAY_MS = 150  # DRBD compares the replicas for longer than droverd takes to attach one
+UNREPORTED_S = 1.5  # droverd is stopped for so long, which its lease outlasts
 SETTINGS = "/sys/bus/pseudo/drivers/scsi_debug"
 # Disks that really say that one sector is bad, unlike the device mapper's.
 GIVE = f"""set -e
@@ -60,12 +61,21 @@ def read_bad(s: Scenario, guest: Guest, victim: Host, uid: str) -> None:
     victim.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {SETTINGS}/opts")
     victim.run("modprobe sch_netem")
     victim.run(["flock", f"/var/lib/drover/disks/drover-{uid}.lock", "sh", "-ec", f"""
-        dd if=/dev/mapper/drover-{uid} of=/run/read bs=1M skip={PLACE_MIB} count=1 iflag=direct status=none
+        agent=$(systemctl show -p MainPID --value droverd)
+        trap "kill -CONT $agent" EXIT
+        kill -STOP $agent
+        dd if=/dev/mapper/drover-{uid} of=/run/read bs=1M skip={PLACE_MIB} count=1 iflag=direct status=none &
+        until grep -qE 'ds:(Failed|Diskless)' /proc/drbd; do sleep 0.05; done
         echo 0 > {SETTINGS}/opts  # a real disk puts another sector in its place once it is written
-        dd if=/run/was of=/dev/mapper/drover-{uid} bs=1M seek={PLACE_MIB + 1} oflag=direct status=none
+        dd if=/run/was of=/dev/mapper/drover-{uid} bs=1M seek={PLACE_MIB + 1} oflag=direct status=none && : > /run/acknowledged &
+        sleep {UNREPORTED_S}
+        [ ! -e /run/acknowledged ] || : > /run/early
+        kill -CONT $agent
+        wait
         grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd
         tc qdisc replace dev drover0 root netem delay {DELAY_MS}ms"""])
     victim.run("until grep -qE 'ds:(Inconsistent|UpToDate)/' /proc/drbd; do sleep 0.2; done; tc qdisc del dev drover0 root", timeout=60)
+    s.check_safety(victim.run("test -e /run/early", check=False).status != 0, "a write was acknowledged before droverd reported the error")
     s.check_safety(victim.run("cmp /run/read /run/was", check=False).status == 0, "the guest reads something else")
     kept = f"dd if=/dev/mapper/drover-{uid} bs=1M skip={PLACE_MIB + 1} count=1 iflag=direct status=none | cmp - /run/was"
     s.check_safety(victim.run(kept, check=False, timeout=60).status == 0, "a write is lost that was made while the replica was detached")

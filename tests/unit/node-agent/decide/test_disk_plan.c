@@ -688,6 +688,56 @@ static void test_only_the_peer_counts_until_a_detached_replica_has_recovered(voi
     assert_int_equal(disk_world_disk(world, WEB)->writer_host_id, 1);
 }
 
+static struct disk_seen after_read_error(void)
+{
+    struct disk_seen seen = writing();
+    seen.leads = seen.blocked = seen.failing = true;
+    seen.attached = false;
+    seen.own = DISK_DATA_UNKNOWN;
+    return seen;
+}
+
+static void test_writes_wait_until_the_log_has_each_read_error(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = after_read_error();
+    run_web(world);
+    for (unsigned i = 0; i < 2; i++) { /* the second one comes before the log shows the recovery from the first */
+        struct disk_plan plan = plan_of(world, 1, &seen);
+        const struct disk_view view = {.blocked_index = plan.blocked_index};
+        assert_int_equal(plan.word.kind, DISK_WORD_READY);
+        assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+        assert_false(plan.unblock || plan_by(world, 1, &seen, view).unblock);
+        assert_done(disk_world_ready(world, WEB, 1));
+        plan = plan_by(world, 1, &seen, view);
+        assert_true(plan.unblock && plan.wake_ms != 0);
+        assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    }
+    assert_done(disk_world_behind(world, WEB, 1, 1));
+    assert_true(plan_of(world, 1, &seen).unblock);
+}
+
+static void test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = after_read_error();
+    run_web(world);
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_false(plan_of(world, 1, &seen).unblock);
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_DISCONNECT);
+    assert_done(disk_world_ready(world, WEB, 2));
+    assert_false(plan_of(world, 1, &seen).unblock);
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
+}
+
+static void test_a_vm_is_stuck_after_read_errors_on_both_hosts(void **state)
+{
+    struct disk_seen seen = detach_under_vm(*state);
+    assert_false(disk_plan_stuck(disk_world_disk(*state, WEB), &seen, 1, true));
+    seen.no_data = true;
+    assert_true(disk_plan_stuck(disk_world_disk(*state, WEB), &seen, 1, false));
+}
+
 static void test_a_replica_that_stays_detached_is_abandoned(void **state)
 {
     struct world *world = *state;
@@ -880,6 +930,9 @@ int main(void)
         STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
         STATE_TEST(test_a_detached_peer_reports_itself_before_it_is_attached_again),
         STATE_TEST(test_only_the_peer_counts_until_a_detached_replica_has_recovered),
+        STATE_TEST(test_writes_wait_until_the_log_has_each_read_error),
+        STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),
+        STATE_TEST(test_a_vm_is_stuck_after_read_errors_on_both_hosts),
         STATE_TEST(test_a_replica_that_stays_detached_is_abandoned),
         STATE_TEST(test_a_recovering_replica_is_closed_without_a_flush_after_its_vm_has_left),
     };

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "tests/unit/support/disk_world.h"
 
@@ -165,6 +166,21 @@ static void test_the_device_is_there_for_the_task_and_goes_with_it(void **state)
     assert_int_equal(plan_of(world, 2, &seen).order.kind, DISK_ORDER_DEMOTE);
 }
 
+static void test_a_replica_that_was_detached_under_a_task_is_out_of_date_after_it(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true, .leads = true, .link = DISK_LINK_CONNECTED, .other = DISK_DATA_WHOLE};
+    make_web(world);
+    assert_done(begin(world, 2));
+    assert_int_equal(plan_of(world, 2, &seen).word.kind, DISK_WORD_READY);
+    assert_done(disk_world_ready(world, WEB, 2));
+    assert_true(disk_copy_recovers(disk_copy(disk_world_disk(world, WEB), 2)));
+    assert_done(end(world, 2, task_of(world)->index));
+    assert_int_equal(disk_world_state(world, WEB, 2), DROVER__COPY_STATE__COPY_STATE_BEHIND);
+    assert_done(begin(world, 2));
+    assert_int_equal(task_of(world)->host_id, 1);
+}
+
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 /* ---- data that are sent to a new disk ---------------------------------------------- */
@@ -257,6 +273,7 @@ int main(void)
         STATE_TEST(test_a_task_ends_with_the_run_of_its_agent),
         STATE_TEST(test_a_deleted_disk_has_no_task),
         STATE_TEST(test_the_device_is_there_for_the_task_and_goes_with_it),
+        STATE_TEST(test_a_replica_that_was_detached_under_a_task_is_out_of_date_after_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
