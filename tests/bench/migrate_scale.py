@@ -12,6 +12,7 @@ import time
 
 import compare
 import engine
+import machine
 import migrate
 import vmm
 
@@ -68,6 +69,7 @@ def many(count, memory, line, *words):
             for move in moves:
                 move.ready()
             time.sleep(migrate.SETTLE_S)
+            machine.warm(2 * migrate.WARM_BYTES)
             pid = moves[0].source.status()["pid"]
             before, start = private_kib(pid), time.monotonic()
             with concurrent.futures.ThreadPoolExecutor(count) as pool:
