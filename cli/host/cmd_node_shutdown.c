@@ -27,6 +27,10 @@
 #define STOP_S_DEFAULT LIMIT_STOP_S
 /* For the host's word that it has left: its disks are closed then, and the others need not wait for a proof. */
 #define LEFT_S 30u
+/* systemd forces a reboot or power-off after 30 minutes. The rest is left for the host's own shutdown. */
+#define FINAL_S 1680u
+/* Migrations keep this much of it, however long guests may take to shut down. */
+#define FINAL_MOVE_MIN_S 300u
 /* Beside the CLI_ values: the cluster has ended the shutdown, so this host must not continue alone. */
 #define ENDED (-1)
 
@@ -127,6 +131,18 @@ static int ask_defaults(struct shutdown *shutdown)
     }
     json_decref(answer);
     return CLI_OK;
+}
+
+/* The limit for migrations counts twice, because it also bounds the wait for a resync. */
+static void fit_final(struct shutdown *shutdown)
+{
+    uint64_t most_s =
+        shutdown->stop_s < FINAL_S - 2 * FINAL_MOVE_MIN_S ? (FINAL_S - shutdown->stop_s) / 2 : FINAL_MOVE_MIN_S;
+    if (shutdown->move_s > most_s) {
+        shutdown->move_s = most_s;
+        (void)fprintf(stderr, "%s: migrations are limited to %llu s, because systemd allows a shutdown 30 minutes\n",
+                      shutdown->name, (unsigned long long)most_s);
+    }
 }
 
 static int order(const struct shutdown *shutdown, const char *vms, json_t **ret_node)
@@ -426,7 +442,9 @@ int cli_node_shutdown(struct cli *cli, int argc, char **argv)
     if (status != CLI_OK) {
         return status;
     }
-    if (!shutdown.final) { /* nothing may delay a system that is going down */
+    if (shutdown.final) {
+        fit_final(&shutdown);
+    } else { /* nothing may delay a system that is going down */
         json_t *preview = ha_preview_fetch(cli, shutdown.name);
         ha_preview_warn_of_reboot(preview, shutdown.name);
         json_decref(preview);

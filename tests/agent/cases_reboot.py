@@ -2,6 +2,7 @@
 """Hosts that are emptied, and hosts that leave on purpose. Their VMs are fakes (fake_vm.c), which move and shut down without KVM."""
 import json
 import os
+import re
 import time
 
 from cases_upgrade import Api
@@ -299,6 +300,9 @@ def case_a_host_is_told_to_reboot(c):
     task = one.ok("node", "reboot", two.name)["task"]
     until("systemd is told", lambda: one.ok("task", "show", task)["phase"] == "start")
     two.ok("node", "shutdown", "--lose-majority", "--final")  # as its unit does
+    for limits, move_s in (((), []), (("--move", "1800"), ["540"]), (("--move", "1800", "--stop", "3600"), ["300"])):
+        done = two.drover("node", "shutdown", "--lose-majority", "--final", *limits)
+        need(done.returncode == 0 and re.findall(r"migrations are limited to (\d+) s", done.stderr) == move_s, f"{limits}: {done.stderr}")
     one.refused("node", "shutdown", two.name, "--undo", says=task)
     one.ok("task", "wait", one.ok("node", "reboot", "--off", two.name)["task"])
     with open(told, encoding="ascii") as file:
