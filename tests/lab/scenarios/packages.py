@@ -33,6 +33,16 @@ def install(host: Host) -> float:
     return time.monotonic() - began
 
 
+def check_purge(s: Scenario, host: Host) -> None:
+    """The settings outlive a replaced package, and are purged with the last one."""
+    host.run("echo '# edited' >> /etc/drover/droverd.conf")
+    for old, new in (("drover-host", "drover-witness"), ("drover-witness", "drover-host")):
+        repository.install(host, new)
+        host.run(f"dpkg --purge {old}", timeout=120)
+        s.check("# edited" in host.run("cat /etc/drover/droverd.conf", check=False).out, f"purging {old} deleted the settings of {new}")
+    host.run("dpkg --purge drover-host && test ! -e /etc/drover/droverd.conf", timeout=120)
+
+
 def run(s: Scenario) -> None:
     s.say("apt install drover-host")
     with concurrent.futures.ThreadPoolExecutor(len(s.lab.hosts)) as pool:
@@ -44,4 +54,5 @@ def run(s: Scenario) -> None:
     s.check(said.status != 0 and "drover node drain" in said.out, f"the host's package is removed under its VM: {said.out[-300:]}")
     s.check(records.status(guest.address) is not None, "the VM does not answer any more")
     s.check_records(guest)
+    check_purge(s, next(other for other in s.lab.hosts if other is not host))
     s.check_no_resets()
