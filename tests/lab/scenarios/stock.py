@@ -15,6 +15,25 @@ if TYPE_CHECKING:
 COVERS = ("deploy/debian", "deploy/systemd", "deploy/udev", "storage", "node-agent/storage", "node-agent/network")
 STOCK = True
 SPOILS = True  # its storage stays on the hosts
+# The next boot tries its kernel for 20 s, and fails as it would for a missing file system.
+FAIL_NEXT_BOOT = """set -e
+sed -i 's/sleep 600/sleep 20/' /usr/bin/drover-update
+mkdir -p /var/lib/drover-update
+cat > /etc/systemd/system/fail-once.service << 'END'
+[Unit]
+DefaultDependencies=no
+After=systemd-remount-fs.service
+Before=local-fs.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+WorkingDirectory=/var/lib/drover-update
+ExecStart=/bin/sh -c 'if test -e failed-once; then rm -f trial; else uname -r | tee trial failed-once; false; fi'
+[Install]
+RequiredBy=local-fs.target
+END
+systemctl --no-reload enable fail-once.service
+"""
 
 
 def check_left_alone(s: Scenario, host: Host) -> None:
@@ -25,6 +44,16 @@ def check_left_alone(s: Scenario, host: Host) -> None:
         found = host.run(["udevadm", "info", "--query=property", f"/dev/mapper/{name}"]).out
         s.check("DM_UDEV_DISABLE_DISK_RULES_FLAG=1" in found and "ID_FS_" not in found, f"udev has looked into {name}: {found}")
     s.check(len(names) >= 3, f"too few devices: {names}")
+
+
+def check_emergency_fallback(s: Scenario, host: Host) -> None:
+    """A kernel trial reboots a host that is stuck in emergency mode."""
+    host.run(FAIL_NEXT_BOOT, timeout=60)
+    servers.reboot(s, host)
+    servers.wait_off(s, host, host.resets)
+    servers.wait_back(s, [host])
+    journal = host.run("journalctl -b -1 -u emergency.target -u drover-kernel-trial").out
+    s.check("Reached target emergency.target" in journal and "rebooting into the old kernel" in journal, journal)
 
 
 def run(s: Scenario) -> None:
@@ -42,5 +71,6 @@ def run(s: Scenario) -> None:
     s.figure("reboot_to_current_s", time.monotonic() - began)
     kinds = [event["kind"] for event in s.cluster.events(after)]
     s.check("host.left" in kinds and "host.dead" not in kinds, f"the host did not leave as it should: {kinds}")
+    check_emergency_fallback(s, host)
     own_disks.check_copies(s, guest)
     s.check_no_resets(but=(host,))
