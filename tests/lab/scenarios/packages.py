@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 COVERS = ("deploy", "cli", "node-agent/config")
 CLUSTER = False
+SPOILS = True  # it purges Drover from a host
 
 
 def before() -> None:
@@ -54,5 +55,5 @@ def run(s: Scenario) -> None:
     s.check(said.status != 0 and "drover node drain" in said.out, f"the host's package is removed under its VM: {said.out[-300:]}")
     s.check(records.status(guest.address) is not None, "the VM does not answer any more")
     s.check_records(guest)
-    check_purge(s, next(other for other in s.lab.hosts if other is not host))
     s.check_no_resets()
+    check_purge(s, next(other for other in s.lab.hosts if other is not host))
