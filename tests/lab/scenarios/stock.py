@@ -53,7 +53,7 @@ def check_emergency_fallback(s: Scenario, host: Host) -> None:
     servers.wait_off(s, host, host.resets)
     servers.wait_back(s, [host])
     journal = host.run("journalctl -b -1 -u emergency.target -u drover-kernel-trial").out
-    s.check("Reached target emergency.target" in journal and "rebooting into the old kernel" in journal, journal)
+    s.check("Stopped target emergency.target" in journal and "rebooting into the old kernel" in journal, journal)
 
 
 def run(s: Scenario) -> None:
