@@ -27,10 +27,11 @@ UNITS_INSIDE = (
     "vmm/kvm/test_kvm_offer",
 )
 # Cases of test_vmm that need the emulator's CPU on every machine: the guests of releases were recorded on it, and a poisoned
-# page is lost until its host reboots.
+# page is lost until its host reboots. A KVM without hardware virtualization cannot run the UEFI firmware.
 EMULATED_PIECE = "kvm: on an emulated CPU"
 EMULATED_CASE = re.compile(r"_of_\w+_(arrives_and_goes_on|goes_on_with_its_disk|loads_whole)$"
-                           r"|^test_newer_state_is_refused_by_the_name_of_its_section$|^test_poisoned_page_ends_the_vm$")
+                           r"|^test_newer_state_is_refused_by_the_name_of_its_section$|^test_poisoned_page_ends_the_vm$"
+                           r"|^test_the_variables_and_the_tpm_move$")
 # Units that ThreadSanitizer can judge: threads run in them beside each other. Whole migrations are not among them: their
 # guests write too fast for a program that it slows down.
 THREADS = (
