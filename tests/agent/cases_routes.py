@@ -17,6 +17,11 @@ def start_mover(server: Server) -> None:
               "used=16 hot=1 rate=100 khz=2000000 rest=1")
 
 
+def wait_for_second_networks(servers: list[Server]) -> None:
+    """A host that has just joined reports its other networks a moment after the cluster network."""
+    until("all networks are recorded", lambda: all(len(servers[0].ok("node", "show", server.name)["migration_networks"]) == 2 for server in servers))
+
+
 def owner(servers: list[Server]) -> Server:
     name = servers[0].vm("mover")["host"]
     return next(server for server in servers if server.name == name)
@@ -38,6 +43,7 @@ def case_migration_takes_the_fastest_network(c: Cluster) -> None:
         one, two, three = servers
         run("ip", "link", "set", "second3", "nomaster")
         together(servers)
+        wait_for_second_networks(servers)
         one.ok("cluster", "set", "migration-downtime", "10000")  # however slow these hosts are
         start_mover(one)
         if owner(servers) is not one:
@@ -104,6 +110,7 @@ def case_a_drain_follows_the_migration_settings(c: Cluster) -> None:
             server.nic_speeds(eth0=10000, eth1=1000)
             server.start("--address", server.ip, "--migration-address", f"10.9.0.{server.number}")
         together(servers)
+        wait_for_second_networks(servers)
         one = servers[0]
         one.refused("cluster", "set", "migration-transport", "rdma", says="tcp, or auto")
         one.refused("cluster", "set", "migration-post-copy", "now", says="never or auto")
