@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 MODELS = ("haswell", "skylake", "sapphire-rapids")
-GOLDEN_RELEASES = {"2114098e": 4}  # with their newest machine versions
+GOLDEN_RELEASES = {"2114098e": 4, "0.3.0": 5}  # with their newest machine versions
 # The cases in which the CPU matters: entry and exit, interrupts, saved state, dirty logging and EPT faults.
 VMM_CASES = (
     "test_guest_boots_by_pvh_and_powers_off",

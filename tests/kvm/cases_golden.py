@@ -166,11 +166,11 @@ def test_older_machine_has_no_newer_devices(folder):
     assert status != 0 and "--machine 1 does not support --vsock: omit one of the two" in said, said
 
 
-# ---- machine 2 (release 5823d9b), 3 (95c0ca87, 1c5d3d25) and 4 (0.2.0, 2114098e) -------------
+# ---- machine 2 (release 5823d9b), 3 (95c0ca87, 1c5d3d25), 4 (0.2.0, 2114098e) and 5 (0.3.0) --
 
 # The UEFI Shell's `setvar` made it.
 VARIABLE, VARIABLE_GUID, VARIABLE_VALUE = "golden", "5823d9be-4e3f-4c97-9201-2b1ccd8a96c0", bytes.fromhex("5823d9be")
-MACHINES = {"5823d9b": 2, "95c0ca87": 3, "1c5d3d25": 3, "0.2.0": 4, "2114098e": 4}  # the newest of each release
+MACHINES = {"5823d9b": 2, "95c0ca87": 3, "1c5d3d25": 3, "0.2.0": 4, "2114098e": 4, "0.3.0": 5}  # the newest of each release
 
 
 def uefi_machine(machine: int) -> list[str]:
@@ -268,6 +268,10 @@ def test_machine_4_of_2114098e_arrives_and_goes_on(folder):
     arrives_and_goes_on("2114098e", folder)
 
 
+def test_machine_5_of_0_3_0_arrives_and_goes_on(folder):
+    arrives_and_goes_on("0.3.0", folder)
+
+
 def snapshot_goes_on(release: str, folder: str) -> None:
     """The guest was writing to its disk: it goes on there, and finds all that it wrote."""
     data = kept(release, "snapshot-{}.tar.xz")
@@ -300,6 +304,10 @@ def test_snapshot_of_0_2_0_goes_on_with_its_disk(folder):
 
 def test_snapshot_of_2114098e_goes_on_with_its_disk(folder):
     snapshot_goes_on("2114098e", folder)
+
+
+def test_snapshot_of_0_3_0_goes_on_with_its_disk(folder):
+    snapshot_goes_on("0.3.0", folder)
 
 
 def variables_name(of_processor: str) -> str:
@@ -369,6 +377,10 @@ def test_uefi_machine_of_0_2_0_loads_whole(folder):
 
 def test_uefi_machine_of_2114098e_loads_whole(folder):
     uefi_machine_loads_whole("2114098e", folder)
+
+
+def test_uefi_machine_of_0_3_0_loads_whole(folder):
+    uefi_machine_loads_whole("0.3.0", folder)
 
 
 def test_uefi_variables_of_5823d9b_are_taken(folder):

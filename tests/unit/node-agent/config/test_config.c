@@ -245,6 +245,8 @@ static void test_settings_of_an_earlier_release_have_their_effect(void **state)
     assert_string_equal(config->health_ignore, "eno4, clock");
     assert_settings_of(fixture, "0.2.0");
     assert_string_equal(config->migration_address, "10.4.0.7 10.5.0.7");
+    assert_settings_of(fixture, "0.3.0");
+    assert_int_equal(config->storage_timeout_s, 300);
 }
 
 static void test_storage_may_hang_for_longer_than_a_controller_reset(void **state)
