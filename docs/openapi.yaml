@@ -3499,7 +3499,7 @@ paths:
                           enum: [comes, is_back, stays, no_backup, deleted_before]
                           description: >-
                             `is_back`: the disks are already restored, or being restored, from this backup.
-                            `deleted_before`: the VM was deleted days before the requested time
+                            `deleted_before`: the VM is missing, and its backup is over two days older than the newest in the plan
                         backup: {type: integer, format: int64, nullable: true, description: ID of the backup}
                         unix_ms: {type: integer, format: int64, nullable: true, description: Recovery point of the backup}
                         data_bytes: {type: integer, format: int64, description: Upper bound of the data to restore}

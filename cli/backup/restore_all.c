@@ -143,7 +143,9 @@ static void print_others(const json_t *plan)
         (void)printf("Still present, and unchanged: %s. To restore them too, add --at TIME.\n", names);
     }
     if (name_those(plan, "deleted_before", names, sizeof(names)) > 0) {
-        (void)printf("Deleted before that time, and skipped: %s. `drover vm restore VM` restores one.\n", names);
+        (void)printf("Skipped, because their backups ended over two days earlier: %s. `drover vm restore VM` "
+                     "restores one.\n",
+                     names);
     }
 }
 

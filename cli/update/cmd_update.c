@@ -60,7 +60,7 @@ const char cli_update_help[] =
     "                cancelled one inherits its --security, --no-drill and --try-days.\n"
     "  --every TIME  Schedule recurring updates, which use the other options that you give. TIME is, for\n"
     "                example, 'saturday 20:00' or 'daily 02:00'; `never` removes the schedule. An email\n"
-    "                is sent the day before each update.\n"
+    "                is sent the day before each weekly update.\n"
     "  --status      Show the progress.\n"
     "  --cancel      Update no further hosts. A host that is installing or rebooting stays drained until\n"
     "                it finishes.\n"
