@@ -1523,7 +1523,7 @@ paths:
               additionalProperties: false
               properties:
                 off: {type: boolean, default: false, description: Power off instead of rebooting}
-                lose_majority: {type: boolean, default: false, description: Proceed even if quorum is lost}
+                lose_majority: {type: boolean, default: false, description: "Proceed even if quorum is lost, or a resync from this host does not end in time"}
       responses:
         "202":
           description: The operation has started

@@ -16,7 +16,7 @@ const char cli_node_reboot_help[] =
     "\n"
     "  --off            Power off the host instead.\n"
     "  --dry-run        Only list the planned migrations and the VMs that would lose HA.\n"
-    "  --lose-majority  Proceed even if quorum is lost.\n";
+    "  --lose-majority  Proceed even if quorum is lost, or a resync from HOST does not end in time.\n";
 
 /* Below cluster level 4, only this program checks the quorum, and the host may not know the field. */
 static int allow_quorum_loss(struct cli *cli, json_t *body)

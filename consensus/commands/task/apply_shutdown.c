@@ -145,7 +145,7 @@ static int plan_host(struct apply_step *step, const Drover__HostRecord *host, co
         return -ENOMEM;
     }
     bool prepares = order->leaving == LEAVING(MOVE) && host->leaving == LEAVING(NO) &&
-                    (plan->keep_quorum || shutdown_awaits_resync(step->record, host->host_id));
+                    (plan->keep_quorum || shutdown_awaited_disk(step->record, host->host_id) != NULL);
     merge(step, task, prepares ? TASK_PHASE(PREPARE) : (Drover__TaskPhase)order->leaving, plan);
     if (plan->action != TASK_ACTION(NONE) && plan->action != task->action) {
         task->action = plan->action;

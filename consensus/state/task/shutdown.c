@@ -49,15 +49,15 @@ static bool disk_awaits(const Drover__ClusterState *record, const Drover__DiskRe
     return here && !elsewhere && comes;
 }
 
-bool shutdown_awaits_resync(const Drover__ClusterState *record, uint64_t host_id)
+const Drover__DiskRecord *shutdown_awaited_disk(const Drover__ClusterState *record, uint64_t host_id)
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         if (!record->disks[i]->removing && record->disks[i]->bin_id == 0 &&
             disk_awaits(record, record->disks[i], host_id)) {
-            return true;
+            return record->disks[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 static bool runs_vms(const Drover__ClusterState *record)

@@ -18,8 +18,8 @@ struct error;
 bool shutdown_is_final(const Drover__TaskRecord *task);
 /* Every host that could run VMs is shutting down or off, whether for a user or a UPS. */
 bool shutdown_covers_cluster(const Drover__ClusterState *record);
-/* The host has the only replica of a disk that is in sync, and another one is about to be. */
-bool shutdown_awaits_resync(const Drover__ClusterState *record, uint64_t host_id);
+/* A disk whose only in-sync replica is on the host, while another one is about to be in sync. NULL: none. */
+const Drover__DiskRecord *shutdown_awaited_disk(const Drover__ClusterState *record, uint64_t host_id);
 /* Refuses if VMs would freeze without the host. Bit i of `unreachable` is the host at position i. */
 int shutdown_check_quorum(const Drover__ClusterState *record, const Drover__HostRecord *host, uint32_t unreachable,
                           struct error *err);

@@ -171,12 +171,19 @@ static void look_at_preparation(const struct look *look, const Drover__TaskRecor
         doubtful |= (uint32_t)!controller_host_usable(look->controller, host_id, look->now_ms) << i;
     }
     const Drover__HostRecord *host = cluster_state_host(look->state, task->host_id);
-    if (task->plan != NULL && task->plan->keep_quorum &&
-        shutdown_check_quorum(look->record, host, doubtful, &err) != 0) {
+    const Drover__DiskRecord *disk = shutdown_awaited_disk(look->record, task->host_id);
+    bool may_refuse = task->plan != NULL && task->plan->keep_quorum;
+    if (may_refuse && shutdown_check_quorum(look->record, host, doubtful, &err) != 0) {
         if (doubtful == unreachable || is_overdue(look, task)) {
             advance(look, task, err.text);
         }
-    } else if (is_overdue(look, task) || !shutdown_awaits_resync(look->record, task->host_id)) {
+    } else if (disk != NULL && is_overdue(look, task) && may_refuse && !shutdown_is_final(task)) {
+        (void)error_set(&err, DROVER_EWRONGSTATE,
+                        "host '%s{host}' still has the only in-sync replica of disk '%s{disk}', which no VM could use "
+                        "without it: repeat the command after the resync, or add --lose-majority",
+                        host->name, disk->name);
+        advance(look, task, err.text);
+    } else if (disk == NULL || is_overdue(look, task)) {
         advance(look, task, "");
     }
 }

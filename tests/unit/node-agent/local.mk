@@ -500,6 +500,13 @@ tests_unit_node_agent_decide_leader_test_controller_stall_SOURCES = tests/unit/s
 	tests/unit/support/small_cluster.h tests/unit/support/unit.h
 tests_unit_node_agent_decide_leader_test_controller_stall_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/leader/test_controller_reboot
+tests_unit_node_agent_decide_leader_test_controller_reboot_SOURCES = tests/unit/support/cluster_world.c tests/unit/support/disk_world.c \
+	tests/unit/node-agent/decide/leader/test_controller_reboot.c tests/unit/node-agent/decide/leader/leader_fixture.c \
+	tests/unit/node-agent/decide/leader/leader_fixture.h tests/unit/support/small_cluster.c \
+	tests/unit/support/small_cluster.h tests/unit/support/unit.h
+tests_unit_node_agent_decide_leader_test_controller_reboot_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/leader/test_controller_grade
 tests_unit_node_agent_decide_leader_test_controller_grade_SOURCES = \
 	tests/unit/node-agent/decide/leader/test_controller_grade.c tests/unit/support/failing_world.c \

@@ -3,6 +3,7 @@
 #include "tests/unit/node-agent/decide/leader/leader_fixture.h"
 #include "consensus/commands/command.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "consensus/events/event.h"
@@ -77,6 +78,10 @@ static void propose(void *owner, uint64_t proposal_id, const Drover__Command *co
     case DROVER__COMMAND__WHAT_DISK_PLACE:
     case DROVER__COMMAND__WHAT_REPLICA_MOVE:
         f->places++;
+        keep(f, command);
+        break;
+    case DROVER__COMMAND__WHAT_TASK_ADVANCE:
+        (void)snprintf(f->task_problem, sizeof(f->task_problem), "%s", command->task_advance->problem);
         keep(f, command);
         break;
     case DROVER__COMMAND__WHAT_HOST_POWER_PROVEN:

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "base/err.h"
 #include "fencing/timing.h"
 #include "node-agent/decide/leader/controller.h"
 #include "tests/unit/support/small_cluster.h"
@@ -37,6 +38,7 @@ struct leader_fixture {
     uint64_t moved[MOVES_MAX];
     struct buffer kept[KEPT_MAX]; /* proposed, and applied after the controller's turn */
     unsigned kept_count;
+    char task_problem[ERROR_TEXT_SIZE]; /* of the last phase that it ended */
     Drover__ProofKind dead_by;
     uint64_t question_id; /* out to a fence agent; 0: none */
     enum power_action asked;
