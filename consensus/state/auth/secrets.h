@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Which values in commands and in the state are secret: passwords and keys. From level 2 on they are there sealed, as a text that
- * only full hosts can open (node-agent/agent/secret_ring.h). What is applied never opens one: it takes each sealed text for good, as
+ * only full hosts can open (node-agent/secret_ring.h). What is applied never opens one: it takes each sealed text for good, as
  * the leader judges a value before it seals it. Equal values have equal texts. Pure.
  */
 #ifndef DROVER_CONSENSUS_STATE_AUTH_SECRETS_H
