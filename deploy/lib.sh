@@ -85,7 +85,8 @@ copy_sources() {
                 if [ -e "$file" ] || [ -L "$file" ]; then printf '%s\0' "$file"; fi
             done) | tar -C "$top" --null -T - -c | tar -C "$1" -x
     else
-        tar -C "$top" --exclude='./build*' --exclude=./config.status --exclude='*.o' --exclude='*.a' -c . | tar -C "$1" -x
+        tar -C "$top" --exclude='./build*' --exclude=./config.status --exclude=./Makefile --exclude='*.o' --exclude='*.a' \
+            --exclude='./*.iso' --exclude=./drover-answers.txt -c . | tar -C "$1" -x
         # The configure script of a source archive needs it.
         [ ! -d "$top/build-aux" ] || cp -a "$top/build-aux" "$1"
     fi
@@ -97,7 +98,8 @@ source_revision() {
     if [ -e "$top/.git" ]; then
         [ -z "$("${git[@]}" status --porcelain)" ] && "${git[@]}" log -1 --abbrev=8 --format='%ct %h'
     else
-        [ -s "$top/REVISION" ] && [ -z "$(find "$top" -name __pycache__ -prune -o -type f -newer "$top/REVISION" -print -quit)" ] &&
+        local ignored=(-name __pycache__ -o -name '*.iso' -o -name drover-answers.txt)
+        [ -s "$top/REVISION" ] && [ -z "$(find "$top" \( "${ignored[@]}" \) -prune -o -type f -newer "$top/REVISION" -print -quit)" ] &&
             cat "$top/REVISION"
     fi
 }

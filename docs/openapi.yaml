@@ -2993,7 +2993,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                security: {type: boolean, default: false, description: Install only the security updates of the distribution}
+                security: {type: boolean, default: false, description: Install only the security updates of the distribution and new Drover versions}
                 two_hosts: {type: boolean, default: false, description: Accept that a two-host cluster runs on one host during the update}
                 stop_vms: {type: boolean, default: false, description: Shut down VMs that cannot migrate while their host reboots}
                 no_drill: {type: boolean, default: false, description: Do not replace any reboot with a hard reset (drill)}

@@ -47,7 +47,7 @@ const char cli_update_help[] =
     "it at the first failure.\n"
     "\n"
     "  --dry-run     Show the pending packages, the hosts that would reboot, and the VMs that would stop.\n"
-    "  --security    Install only the security updates of the distribution.\n"
+    "  --security    Install only the security updates of the distribution and new Drover versions.\n"
     "  --debian 13   Upgrade hosts from Debian 12 to Debian 13.\n"
     "  --try-days N  Run a new Drover release on one host for N days before updating the others.\n"
     "  --no-drill    Skip the failover drill. The drill measures the failover time by hard-resetting a\n"

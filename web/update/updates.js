@@ -36,7 +36,7 @@ const askUpdate = (read, two, left, days = left.try_days || 7) => question({
         ${!two && html`<label class="tick"><input type="checkbox" name="drill" defaultChecked=${!left.no_drill}/><span>Run a failover drill instead of the reboot<small>The drained host is hard-reset
             to measure the failover time.</small></span></label>`}
         <div class="field"><label for="debian">Debian updates</label><select id="debian" name="debian"><option value="">All updates</option>
-            <option value="security" defaultSelected=${left.security}>Security updates only</option>
+            <option value="security" defaultSelected=${left.security}>Security updates and Drover only</option>
             <option value="13" defaultSelected=${left.debian > 0 && !left.by_hand}>Release upgrade from 12 to 13</option></select></div>`,
     run: async (form) => {
         const done = await order('POST', 'updates', optionsOf(form, two, days));

@@ -41,7 +41,7 @@ build archive
 rm -rf clone unpacked archive ./*-root
 """
 INSTALL = ("tar -C / --keep-directory-symlink --no-overwrite-dir -xf /run/drover.tar && rm /run/drover.tar && "
-           "systemctl daemon-reload && systemctl enable --now droverd drover-guests")
+           "systemctl daemon-reload && systemctl enable --now droverd drover-guests drover-kernel-trial")
 
 
 @functools.cache
