@@ -172,7 +172,7 @@ static void look_at_preparation(const struct look *look, const Drover__TaskRecor
     }
     const Drover__HostRecord *host = cluster_state_host(look->state, task->host_id);
     const Drover__DiskRecord *disk = shutdown_awaited_disk(look->record, task->host_id);
-    bool may_refuse = task->plan != NULL && task->plan->keep_quorum;
+    bool may_refuse = task->plan != NULL && task->plan->keep_quorum; /* only an unforced `node reboot` */
     if (may_refuse && shutdown_check_quorum(look->record, host, doubtful, &err) != 0) {
         if (doubtful == unreachable || is_overdue(look, task)) {
             advance(look, task, err.text);
