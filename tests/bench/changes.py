@@ -24,7 +24,7 @@ SPEC: dict[str, object] = {"memory": "64M", "kernel": "/nonexistent", "start": F
 
 
 def create(api: Any, name: str) -> None:
-    api.ask("POST", "/vms", {**SPEC, "name": name})
+    api.ask("POST", "/vms", dict(SPEC, name=name))
 
 
 def delete(api: Any, name: str) -> None:
