@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from failover import agent_tests  # noqa: E402
 
 LEASE_MS = 5000  # the default
