@@ -7,7 +7,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from lab import scenario
+from lab import scenario, unit
 from lab.nas import samba
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def run(s: Scenario) -> None:
     host.run(f"echo abc > /run/key; head -c {SIZE} /dev/urandom > /run/disk; cp /run/disk /run/was; rm -f {PROGRAM}")
     said = backup(host, "save", place, *moment)
     s.check("install the package cifs-utils" in said, f"without the helper: {said}")
-    host.put(PROGRAM, PROGRAM)
+    unit.put_installed(host, PROGRAM)
     server = samba.Samba("anna", PASSWORD)
     try:
         set_password(host, PASSWORD)
