@@ -41,13 +41,16 @@ def check_purge(s: Scenario, host: Host) -> None:
         repository.install(host, new)
         host.run(f"dpkg --purge {old}", timeout=120)
         s.check("# edited" in host.run("cat /etc/drover/droverd.conf", check=False).out, f"purging {old} deleted the settings of {new}")
-    host.run("dpkg --purge drover-host && test ! -e /etc/drover/droverd.conf", timeout=120)
+    said = host.run("dpkg --purge drover-host 2>&1 && test ! -e /etc/drover/droverd.conf", timeout=120).out
+    s.check("still a cluster member" in said and "Failed" not in said, f"the removal from a member says: {said}")
 
 
 def run(s: Scenario) -> None:
     s.say("apt install drover-host")
     with concurrent.futures.ThreadPoolExecutor(len(s.lab.hosts)) as pool:
         s.figure("install_s", max(pool.map(install, s.lab.hosts)))
+    for host in s.lab.hosts:
+        host.run("systemctl is-active drover-guests && systemctl is-enabled drover-guests")
     guest = bare_hosts.first_migration(s)
     host = guest.host
     s.check(s.cluster.vm(guest.name)["vmm_outdated"] is False, "it counts as a VM of an earlier release")
