@@ -6061,6 +6061,7 @@ components:
             debian: {type: integer}
         drill: {type: string, nullable: true, description: "As in `GET /cluster`"}
         not_drilled: {type: array, items: {type: string}, description: "As in `GET /cluster`"}
+        features_enabled: {type: boolean, description: All features of the responding host's release are enabled}
         drills:
           type: array
           description: The last 64 drills (hard resets of drained hosts), oldest first
@@ -6445,6 +6446,7 @@ components:
         progress_percent: {type: integer}
         bytes_per_second: {type: integer, format: int64}
         remaining_ms: {type: integer, format: int64, nullable: true}
+        problem: {type: string, nullable: true, description: "Why the move waits, or why its last attempt failed"}
     Migration:
       type: object
       nullable: true

@@ -151,6 +151,7 @@ static bool follow_moves(const struct cli *cli, const json_t *node, struct moves
         {
             char text[MOVE_TEXT_SIZE];
             (void)fprintf(stderr, "replicas of %s: %s\n", cli_text(move, "name"), move_text(move, text));
+            move_print_problem(stderr, "  ", move);
         }
     }
     return moves->bytes != before.bytes;

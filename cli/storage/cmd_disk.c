@@ -192,6 +192,7 @@ static int show(struct cli *cli, json_t *disk)
     char moved[MOVE_TEXT_SIZE];
     if (json_is_object(json_object_get(disk, "replica_move"))) {
         (void)printf("move      %s\n", move_text(json_object_get(disk, "replica_move"), moved));
+        move_print_problem(stdout, "          ", json_object_get(disk, "replica_move"));
     }
     json_array_foreach(json_object_get(disk, "copies"), index, copy)
     {

@@ -24,3 +24,10 @@ const char *move_text(const json_t *move, char ret_text[MOVE_TEXT_SIZE])
                    cli_size(cli_number(move, "bytes_total"), total), pace);
     return ret_text;
 }
+
+void move_print_problem(FILE *out, const char *indent, const json_t *move)
+{
+    if (json_is_string(json_object_get(move, "problem"))) {
+        (void)fprintf(out, "%sdelayed: %s\n", indent, cli_text(move, "problem"));
+    }
+}

@@ -256,8 +256,8 @@ static void print_may_drill(const json_t *nodes)
             (void)json_array_append(names, json_object_get(node, "node"));
         }
     }
-    print_names("drill: instead of rebooting, ", names,
-                " may be hard-reset once drained, without stopping services (disable with --no-drill)\n");
+    print_names("drill: if a reboot turns out to be needed, ", names,
+                " may be hard-reset instead once drained, without stopping services (disable with --no-drill)\n");
     json_decref(names);
 }
 
@@ -496,9 +496,12 @@ static void print_ended(const json_t *answer)
 
 static void print_finishing(const json_t *answer)
 {
-    (void)answer;
-    (void)puts("The new release's features are enabled as soon as all hosts run it, which rules out a downgrade.\n"
-               "If the leader has not been upgraded yet, repeat this command afterwards. See 'drover events'.");
+    if (json_is_true(json_object_get(answer, "features_enabled"))) {
+        (void)puts("Nothing to finish: all features of the leader's release are enabled.");
+    } else {
+        (void)puts("The new release's features are enabled as soon as all hosts run it, which rules out a downgrade.");
+    }
+    (void)puts("If the leader has not been upgraded yet, repeat this command afterwards. See 'drover events'.");
 }
 
 static void print_set_times(const json_t *answer)

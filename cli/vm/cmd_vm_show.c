@@ -525,6 +525,7 @@ int cli_vm_show_answer(struct cli *cli, const json_t *vm)
     char moved[MOVE_TEXT_SIZE];
     if (json_is_object(json_object_get(vm, "replica_move"))) {
         (void)printf("replicas  %s\n", move_text(json_object_get(vm, "replica_move"), moved));
+        move_print_problem(stdout, "          ", json_object_get(vm, "replica_move"));
     }
     const json_t *migration = json_object_get(vm, "migration");
     if (json_is_object(migration) && cli_vm_is_container(vm)) {

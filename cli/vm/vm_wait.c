@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/err.h"
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/legacy_answers.h"
@@ -342,12 +343,24 @@ static int cancel(struct cli *cli, const char *name)
     return status;
 }
 
+/* `told`: the problem that was printed last. */
+static void show_move(const json_t *move, char told[ERROR_TEXT_SIZE])
+{
+    char text[MOVE_TEXT_SIZE];
+    if (strncmp(told, cli_text(move, "problem"), ERROR_TEXT_SIZE - 1) != 0) {
+        (void)snprintf(told, ERROR_TEXT_SIZE, "%s", cli_text(move, "problem"));
+        move_print_problem(stderr, "\r\033[K", move);
+    }
+    (void)fprintf(stderr, "\rreplicas %s\033[K", move_text(move, text));
+}
+
 int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
                       unsigned timeout_s, json_t **ret_vm)
 {
     uint64_t start_ms = clock_now_ms();
     uint64_t epoch = migration_epoch(before), moved_bytes = 0;
     bool progress = cli_shows_progress(cli), shown = false, patient = timeout_s == 0;
+    char told[ERROR_TEXT_SIZE] = "";
     timeout_s = patient ? MIGRATION_WAIT_S : timeout_s;
     cli_catch_interrupt();
     for (;;) {
@@ -363,9 +376,8 @@ int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
         }
         const json_t *move = json_object_get(*ret_vm, "replica_move");
         bool moves = json_is_object(move) && strcmp(cli_text(migration, "phase"), "moving_replicas") == 0;
-        char text[MOVE_TEXT_SIZE];
         if (progress && moves) {
-            (void)fprintf(stderr, "\rreplicas %s\033[K", move_text(move, text));
+            show_move(move, told);
         } else if (progress && json_is_true(json_object_get(json_object_get(*ret_vm, "spec"), "container"))) {
             (void)fprintf(stderr, "\rrestarting on %s\033[K", cli_text(migration, "target"));
         } else if (progress) {

@@ -207,7 +207,9 @@ void check_device(struct check *check, const char *path)
     int fd = open(real, O_RDWR | O_EXCL | O_DIRECT | O_CLOEXEC); /* O_EXCL: nobody else has it mounted or in a group */
     if (fd < 0) {
         check_add(check, "device", CHECK_BAD,
-                  errno == EBUSY ? "%s is in use: see `lsblk %s`" : "cannot open %s: see `dmesg`", path, path);
+                  errno == EBUSY ? "%s is in use: see `lsblk %s`. If it is in Drover's pool already, omit --device"
+                                 : "cannot open %s: see `dmesg`",
+                  path, path);
         return;
     }
     if ((found != NULL && found->holds[0] != '\0') || posix_memalign(&piece, PIECE, PIECE) != 0 ||

@@ -139,6 +139,7 @@ def case_pending_updates_are_shown(c: Cluster) -> None:
         world.write("pending-n1", PENDING)
         world.write("pending-n2", "checked 1790000000\ncount 0\nsecurity 0\n")
         world.write("pending-n3", "problem apt cannot read \x1b[2J the package lists\ncount 0\n")
+        says(one, "cluster update --finish", "Nothing to finish")
         says(one, "cluster update --dry-run")
         until("all have reported", lambda: all(node["updates"] for node in c.hosts[2].ok("node", "list")["nodes"]))
         need(one.ok("node", "show", "n1")["updates"] == {
@@ -324,7 +325,7 @@ def drill(c: Cluster, world: World) -> float:
         before = len(state(c)["drills"])
         need("hard-reset" not in leader.drover("cluster", "update", "--dry-run", "--no-drill").stdout, "there will be none")
         for words in ("cluster update --dry-run", "cluster update"):
-            says(leader, words, f"instead of rebooting, {host.name} may be hard-reset")
+            says(leader, words, f"if a reboot turns out to be needed, {host.name} may be hard-reset")
         until("it is to be reset", lambda: os.path.exists(os.path.join(world.folder, f"resets-{host.name}")), 90)
         vms = [(vm["host"], vm["state"]) for vm in leader.ok("vm", "list")["vms"] if vm["name"].startswith("drill-")]
         need([on for on, _ in vms] == [host.name], f"{vms}")

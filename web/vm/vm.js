@@ -56,12 +56,13 @@ function Badges({ vm }) {
 
 // Alone, or as the first part of a migration.
 function ReplicaMove({ vm }) {
-    const { from, to, phase, progress_percent: percent, bytes_done: done, bytes_total: total, bytes_per_second: rate, remaining_ms: left } = vm.replica_move;
+    const { from, to, phase, progress_percent: percent, bytes_done: done, bytes_total: total, bytes_per_second: rate, remaining_ms: left, problem } = vm.replica_move;
     const cancel = vm.migration && actionsOf(vm).find(({ verb }) => verb === 'cancel');
     const stats = [['Copied', total > 0 && `${bytes(done)} of ${bytes(total)}`], ['Throughput', rate > 0 && `${bytes(rate)}/s`], ['Time left', left > 0 && duration(left)], ['Step', sentence(phase).slice(0, -1)]];
     return html`<${Card} kind="busy" icon="move" title=${`Replica move from ${from} to ${to}`} actions=${cancel && html`<${ActionButton} action=${cancel} vm=${vm}/>`}
         note=${vm.migration ? `The VM keeps running, and migrates to ${vm.migration.target} afterwards.` : 'The old replica is kept until the new one is in sync.'}><div class="pad stack">
         <div class="progress"><b class="percent">${percent}%</b><${Bar} tall percent=${percent} label="Replica move"/></div>
+        ${problem && html`<p>Delayed: ${problem}</p>`}
         <dl class="stats">${stats.filter(([, value]) => value).map(([title, value]) => html`<div><dt>${title}</dt><dd>${value}</dd></div>`)}</dl></div><//>`;
 }
 

@@ -345,6 +345,8 @@ static json_t *updates_json(struct api_call *call)
     (void)json_object_set_new(object, "drill", drill_json(state, json_object_get(cluster, "ha")));
     (void)json_object_set_new(object, "not_drilled", not_drilled_json(state));
     (void)json_object_set_new(object, "drills", drills_json(state));
+    (void)json_object_set_new(object, "features_enabled",
+                              json_boolean(cluster_state_view(state)->level >= LEVEL_NEWEST));
     json_decref(cluster);
     return options_into(object, plan != NULL ? plan->options : NULL);
 }

@@ -1523,7 +1523,7 @@ paths:
               additionalProperties: false
               properties:
                 off: {type: boolean, default: false, description: Power off instead of rebooting}
-                lose_majority: {type: boolean, default: false, description: Proceed even if quorum is lost}
+                lose_majority: {type: boolean, default: false, description: "Proceed even if quorum is lost, or a resync from this host does not end in time"}
       responses:
         "202":
           description: The operation has started
@@ -2993,7 +2993,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                security: {type: boolean, default: false, description: Install only the security updates of the distribution}
+                security: {type: boolean, default: false, description: Install only the security updates of the distribution and new Drover versions}
                 two_hosts: {type: boolean, default: false, description: Accept that a two-host cluster runs on one host during the update}
                 stop_vms: {type: boolean, default: false, description: Shut down VMs that cannot migrate while their host reboots}
                 no_drill: {type: boolean, default: false, description: Do not replace any reboot with a hard reset (drill)}
@@ -3499,7 +3499,7 @@ paths:
                           enum: [comes, is_back, stays, no_backup, deleted_before]
                           description: >-
                             `is_back`: the disks are already restored, or being restored, from this backup.
-                            `deleted_before`: the VM was deleted days before the requested time
+                            `deleted_before`: the VM is missing, and its backup is over two days older than the newest in the plan
                         backup: {type: integer, format: int64, nullable: true, description: ID of the backup}
                         unix_ms: {type: integer, format: int64, nullable: true, description: Recovery point of the backup}
                         data_bytes: {type: integer, format: int64, description: Upper bound of the data to restore}
@@ -6061,6 +6061,7 @@ components:
             debian: {type: integer}
         drill: {type: string, nullable: true, description: "As in `GET /cluster`"}
         not_drilled: {type: array, items: {type: string}, description: "As in `GET /cluster`"}
+        features_enabled: {type: boolean, description: All features of the responding host's release are enabled}
         drills:
           type: array
           description: The last 64 drills (hard resets of drained hosts), oldest first
@@ -6445,6 +6446,7 @@ components:
         progress_percent: {type: integer}
         bytes_per_second: {type: integer, format: int64}
         remaining_ms: {type: integer, format: int64, nullable: true}
+        problem: {type: string, nullable: true, description: "Why the move waits, or why its last attempt failed"}
     Migration:
       type: object
       nullable: true

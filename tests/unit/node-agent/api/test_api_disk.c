@@ -170,6 +170,28 @@ static void test_a_vm_migrates_to_a_host_without_a_replica(void **state)
     assert_true(json_is_null(json_object_get(f->body, "replica_move")));
 }
 
+static void test_a_move_shows_the_error_of_its_target(void **state)
+{
+    struct fixture *f = *state;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMoveReport report = DROVER__REPLICA_MOVE_REPORT__INIT;
+    char reason[] = "cannot prepare its DRBD metadata";
+    run_web(f);
+    (void)ask(f, "POST", "/vms/web/migrate", "{\"target\":\"n3\"}", 202);
+    assert_true(json_is_null(json_object_get(json_object_get(f->body, "replica_move"), "problem")));
+    const Drover__ReplicaMoveRecord *move = cluster_state_view(f->backend.state)->disks[0]->move;
+    report.move_index = move->run->index;
+    report.revision = move->revision;
+    report.host_id = move->to_host_id;
+    report.incarnation = run_of(f, move->to_host_id);
+    report.reason = reason;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_REPORT;
+    command.replica_move_report = &report;
+    apply(f, &command);
+    assert_string_equal(text_of(json_object_get(ask(f, "GET", "/vms/web", NULL, 200), "replica_move"), "problem"), reason);
+    assert_string_equal(text_of(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "replica_move"), "problem"), reason);
+}
+
 static void test_a_drain_of_replicas_lists_those_that_remain(void **state)
 {
     struct fixture *f = *state;
@@ -1125,6 +1147,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_hot_plugged_cache_needs_memory, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_pool_check_is_a_failure_only_when_overdue, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_migrates_to_a_host_without_a_replica, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_move_shows_the_error_of_its_target, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_size_of_a_move_includes_snapshots, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_drain_of_replicas_lists_those_that_remain, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_storage_tells_around_when_it_is_full, setup_storage, teardown),
