@@ -16,6 +16,7 @@ COVERS = ("node-agent/vmms", "cli/vm/ip_options.c")
 LONG, PATIENT, SPOILS, HOSTS = True, True, True, 1
 PACKAGES = ["cloud-init", "netplan.io", "systemd-sysv", "udev", "dbus", "iproute2", "linux-image-cloud-amd64", "initramfs-tools", "zstd"]
 ADDRESS, PORT = "10.77.0.120", 7000
+BOOT_S = 900
 HOOKS = ["--customize-hook=chroot \"$1\" systemctl enable systemd-networkd"]
 USER_DATA = f"""#cloud-config
 bootcmd:
@@ -43,11 +44,15 @@ def run(s: Scenario) -> None:
     host.run(["sh", "-c", 'printf %s "$0" > /opt/user-data', USER_DATA])
     words = ["--memory", "384M", "--cpus", "1", "--no-ha", "--kernel", "/opt/vmlinuz", "--initrd", "/opt/initrd.img", "--ip", f"{ADDRESS}/24"]
     with socket.create_server((net.ADDRESS, PORT)) as listener:
-        listener.settimeout(1500)
-        s.cluster.ask("vm", "create", "web", *words, "--cmdline", "root=/dev/vda rw console=ttyS0 quiet mitigations=off cryptomgr.notests",
+        listener.settimeout(BOOT_S)
+        s.cluster.ask("vm", "create", "web", *words, "--cmdline", "root=/dev/vda rw console=ttyS0 mitigations=off cryptomgr.notests",
                       "--disk", "/dev/disk/by-id/virtio-shared1", "--user-data", "/opt/user-data", "--gateway", net.ADDRESS, "--dns", "10.77.0.53",
                       "--ip", "fd77::120/64", "--gateway", "fd77::1")
-        connection, (source, _) = listener.accept()
+        try:
+            connection, (source, _) = listener.accept()
+        except TimeoutError:
+            s.say(host.run("drover vm show web; drover vm console web < /dev/null", check=False).out)
+            raise
         with connection:
             connection.settimeout(300)
             said = connection.makefile().read()
