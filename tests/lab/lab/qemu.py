@@ -27,7 +27,8 @@ def _machine(host):
     # A host with more processors than usual runs them in one thread: see settings.host_cpus().
     threads = "single" if host.cpus > settings.host_cpus() else "multi"
     # The plain CPU has the family of QEMU 7.2 in every version: KVM derives SSB_NO from it, which the golden guest of release 0.1 has.
-    tuning = ",family=15,model=107,stepping=1" if host.has_plain_cpu else ",-erms,family=26,model=2,stepping=1"
+    # FSRM must go with ERMS, or the memmove() of Linux 6.1 overwrites the kernel.
+    tuning = ",family=15,model=107,stepping=1" if host.has_plain_cpu else ",-erms,-fsrm,family=26,model=2,stepping=1"
     return ["-accel", f"tcg,thread={threads}", "-cpu", f"max,+svm{tuning}{lacks}"]
 
 

@@ -56,7 +56,7 @@ def run_drover(s: Scenario, firmware: str) -> None:
 
 
 def run_qemu(s: Scenario) -> None:
-    subprocess.run(["qemu-system-x86_64", "-machine", "q35", "-accel", "tcg", "-cpu", "max,-erms", "-m", MEMORY, "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none",
+    subprocess.run(["qemu-system-x86_64", "-machine", "q35", "-accel", "tcg", "-cpu", "max,-erms,-fsrm", "-m", MEMORY, "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none",
                     "-drive", f"file={s.lab.shared_disk(THEIRS)},format=raw,if=none,id=disk,discard=unmap,cache=unsafe",
                     "-device", "virtio-scsi-pci", "-device", f"scsi-hd,drive=disk,serial={SERIAL},bootindex=1",
                     "-drive", f"file={s.lab.shared_disk(THEIRS + 1)},format=raw,if=virtio"],

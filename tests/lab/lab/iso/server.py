@@ -51,7 +51,7 @@ class Server:
 
     def __init__(self, directory: str, address: str, ports: dict[str, net.Port], media: Sequence[str] = ()) -> None:
         self.directory, self.address, self._work = directory, address, tempfile.mkdtemp(prefix="drover-iso-")
-        cpu = ["-accel", "kvm", "-cpu", "host"] if paths.accelerated() else ["-accel", "tcg", "-cpu", "max,+svm,-erms,-la57,family=26,model=2,stepping=1"]
+        cpu = ["-accel", "kvm", "-cpu", "host"] if paths.accelerated() else ["-accel", "tcg", "-cpu", "max,+svm,-erms,-fsrm,-la57,family=26,model=2,stepping=1"]
         words = ["qemu-system-x86_64", "-machine", "q35,smm=on", *cpu, "-m", "2560", "-nodefaults", "-no-reboot", "-display", "none", "-vga", "std",
                  "-device", "qemu-xhci", "-device", "virtio-rng-pci", "-qmp", f"unix:{self._work}/qmp,server=on,wait=off",
                  "-monitor", f"unix:{self._work}/monitor,server=on,wait=off", *media]
