@@ -161,9 +161,10 @@ def main() -> int:
     report.say(f"work and logs in {options.work}")
     report.say(f"{len(chosen.chosen)} of {len(every)} pieces, some {chosen.seconds / 60:.0f} minutes on {PROCESSORS} processors")
     if options.plan:
+        shutil.rmtree(options.work)
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # a reader such as head may leave early
         for piece in every:
             print(f"{'waits' if piece not in chosen.chosen else 'core ' if piece.always else 'drawn'} {piece.cost_s:5.0f} s  {piece.name}")
-        shutil.rmtree(options.work)
         return 0
 
     memory = None if setting.quick else kept.Kept(kept.key(content), kvm=kvm)  # quick units have no sanitizers
