@@ -29,6 +29,8 @@ def boot_and_move(s, vmm, disk=None, meanwhile=lambda: None, there=lambda consol
     s.figure("start_to_answer_s", time.monotonic() - began)
     s.check(console.wait("login:", 60), f"no login on the console: {console.text[-300:]!r}")
     s.figure("start_to_login_s", time.monotonic() - began)
+    s.check(console.wait("Watching system buttons", BOOT_S), f"logind does not watch the power button: {console.text[-300:]!r}")
+    s.figure("start_to_power_button_s", time.monotonic() - began)
     vmm.move(source, target)
     watch.check_goes_on()
     moved = vmm.console(target)
