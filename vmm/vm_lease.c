@@ -80,6 +80,7 @@ int vm_lease_set(struct vm *vm, uint64_t deadline_ns)
     if (deadline_ns == 0) {
         kvm_vcpus_kick(vm); /* they find the deadline over */
     }
+    vm_lease_sync(vm); /* FROZEN with a deadline would be reported as a lost lease */
     vm_wake(vm);
     return result;
 }

@@ -28,6 +28,7 @@ static void test_a_guest_with_a_lease_to_come_never_enters(void **state)
     assert_int_equal(vm_lease_set(f->vm, clock_now_ns() - 1), 0); /* over as it comes */
     assert_never_entered(f);
     assert_int_equal(vm_lease_set(f->vm, in_ms(TIMEOUT_MS)), 0);
+    assert_int_equal(vm_holds(f->vm), 0); /* before the main loop runs: a status may be sent first */
     assert_comes(f, runs);
     vm_fixture_free(f);
 }
