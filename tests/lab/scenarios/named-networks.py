@@ -39,7 +39,8 @@ def check_ping(s: Scenario, host: Host, boots: bool) -> None:
 
 def check_logs(s: Scenario, asked: Host, source: Host, target: Host) -> None:
     log = drover.command(asked, "vm", "log", "web")
-    s.check({line["node"] for line in log["lines"] if line["unix_ms"] and "vm=web" in line["text"]} == {source.name, target.name}, f"the VM's log is {log}")
+    started = {line["node"] for line in log["lines"] if line["unix_ms"] and line["text"].startswith("started cpus=")}
+    s.check(started == {source.name, target.name}, f"the VM's log is {log}")
     lines = drover.command(asked, "node", "log", target.name, "--limit", "3")["lines"]
     s.check(len(lines) == 3 and all(line["unix_ms"] for line in lines), f"the host's log is {lines}")
     earlier = s.cluster.read(f"/nodes/{target.name}/log?until_unix_ms={lines[0]['unix_ms']}")["lines"]
