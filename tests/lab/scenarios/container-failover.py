@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records server in a container. It is migrated, and its host loses its power. Then its host loses its network, once also with
-drover-container stopped. No acknowledged record is lost, and the container never runs in two places."""
+"""The records server in a container. It is migrated, and its host loses its power. Then its host loses its network, also with
+drover-container stopped, and with a write in flight. No acknowledged record is lost, and the container never runs in two places."""
 from __future__ import annotations
 
 import time
@@ -19,6 +19,7 @@ SPOILS = True
 NAME, ADDRESS, TRACE = "own", "10.77.0.123", "/run/trace"
 # The trace shows on each host when the container ran there, also without its disk and its network.
 START = "truncate -s 640M /records; recordd /records & while sleep 0.5; do echo $(date +%s) >> /trace/times; done\n"
+STOP_HELPER = "pkill -STOP -f '^[^ ]*drover-container run'"
 
 
 def trace_prepare(host: Host) -> None:
@@ -64,7 +65,7 @@ def partition(s: Scenario, guest: Guest, stops_helper: bool) -> None:
     s.check(guest.writer.wait_count(50, 120) and trace_of(lost), "the container leaves no trace")
     s.say(f"network cut: {lost.name}" + (", with drover-container stopped" if stops_helper else ""))
     if stops_helper:
-        lost.run("pkill -STOP -f '^[^ ]*drover-container run'")
+        lost.run(f"{STOP_HELPER}; sleep 1; until grep -q ' ap:0 ' /proc/drbd; do sleep 0.2; done")  # no write is in flight
     fault = time.monotonic()
     lost.link_cut("both")
     s.wait_moved(guest, fault, lost)
@@ -75,6 +76,19 @@ def partition(s: Scenario, guest: Guest, stops_helper: bool) -> None:
     heal(s, guest, lost)
     left = lost.run("pgrep -a 'recordd|drover-contain'; losetup --list --output BACK-FILE | grep -x /", check=False).out
     s.check(not left, f"{lost.name} still has: {left}")
+
+
+def partition_with_hung_write(s: Scenario, guest: Guest) -> None:
+    """The killed drover-container cannot exit before its write ends, so only the watchdog stops the container."""
+    lost, fault = guest.host, time.monotonic()
+    resets = lost.resets
+    s.say(f"network cut: {lost.name}, with drover-container stopped during a write")
+    lost.link_cut("both")
+    lost.run(f"until grep -q ' ap:[1-9]' /proc/drbd; do sleep 0.2; done; {STOP_HELPER}", timeout=s.lease_s / 2)
+    s.wait_moved(guest, fault, lost)
+    s.check_safety(lost.resets == resets + 1, f"the container runs elsewhere, but {lost.name} has not reset itself")
+    s.check(guest.writer.wait_count(50, 120), "the restarted container takes no records")
+    heal(s, guest, lost)
 
 
 def run(s: Scenario) -> None:
@@ -93,8 +107,9 @@ def run(s: Scenario) -> None:
     partition(s, guest, stops_helper=False)
     partition(s, guest, stops_helper=True)
     s.check_no_resets()
+    partition_with_hung_write(s, guest)
     guest.writer.stop()
     own_disks.read_areas(guest.host, f"drover vm exec {NAME} -- dd if=/records", guest.disk)
     s.check_records(guest)
-    s.check(len(records.boots(guest.disk)) == 5, f"the container has not booted five times: {records.boots(guest.disk)}")
+    s.check(len(records.boots(guest.disk)) == 6, f"the container has not booted six times: {records.boots(guest.disk)}")
     s.cluster.ask("disk", "verify", NAME, timeout=600)
