@@ -45,9 +45,14 @@ def typed(s: Scenario, host: Host, figure: str, command: str) -> str:
 
 def check_disk(s: Scenario, host: Host) -> None:
     disk = host.api("/disks/" + host.api("/vms/web")["spec"]["disks"][0]["disk"])
-    # What DRBD writes goes past the page cache of the device below it.
-    found = host.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={MIB} iflag=direct status=none | cmp - {IMAGE}", timeout=120, check=False)
-    s.check_safety(found.status == 0, f"the VM has another disk than was saved: {found.out}{found.err} {disk}")
+    saved = host.run(f"sha256sum < {IMAGE}", timeout=120).out
+    current = {copy["host"] for copy in disk["copies"] if copy["state"] == "current"}
+    holders = [one for one in s.lab.hosts if one.name in current]
+    s.check_safety(bool(holders), f"the restored disk has no current replica: {disk}")
+    for holder in holders:
+        # What DRBD writes goes past the page cache of the device below it.
+        found = holder.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={MIB} iflag=direct status=none | sha256sum", timeout=120)
+        s.check_safety(found.out == saved, f"{holder.name} has another disk than was saved: {found.err} {disk}")
 
 
 def run(s: Scenario) -> None:
