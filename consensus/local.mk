@@ -228,6 +228,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/monitor/host_paths.c consensus/state/monitor/host_paths.h \
 	consensus/state/monitor/mtu_events.c consensus/state/monitor/mtu_events.h \
 	consensus/state/monitor/notify_events.c consensus/state/monitor/notify_events.h \
+	consensus/state/monitor/silence_events.c consensus/state/monitor/silence_events.h \
 	consensus/state/monitor/uplinks.c consensus/state/monitor/uplinks.h \
 	consensus/state/monitor/ups.c consensus/state/monitor/ups.h \
 	consensus/state/network/network.c consensus/state/network/network.h \

@@ -9,6 +9,7 @@
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
+#include "consensus/state/monitor/silence_events.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
@@ -18,6 +19,7 @@
 #define PROMISE_PERCENT 150u
 #define PAIRS_LEVEL     3u
 #define WEAR_LEVEL      4u
+#define SILENCE_LEVEL   4u
 #define ROOMY_PERCENT   85u /* of a pool: beyond this, free space counts more than the spread of pairs */
 
 unsigned disk_capacity_promise_percent(const Drover__ClusterState *record)
@@ -267,13 +269,16 @@ unsigned disk_capacity_choose(const struct disk_capacity *room, uint64_t size_by
                           unsigned copies, uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     unsigned count = 0;
-    bool chosen[LIMIT_HOSTS] = {false};
+    bool chosen[LIMIT_HOSTS] = {false}, silent[LIMIT_HOSTS] = {false};
+    if (room->record->level >= SILENCE_LEVEL) {
+        silence_events_mark(room->record, silent);
+    }
     while (count < copies && count < DISK_COPIES_MAX) {
         long best = -1, first = record_host_position(room->record, count > 0 ? ret_host_ids[0] : room->partner_id);
         for (size_t i = 0; i < room->record->n_hosts; i++) {
             char why[WHY_SIZE];
             if (!chosen[i] && disk_capacity_fits(room, room->record->hosts[i]->host_id, size_bytes, why, sizeof(why)) &&
-                (best < 0 || is_better(room, i, (size_t)best, first, size_bytes))) {
+                (best < 0 || (silent[i] != silent[best] ? !silent[i] : is_better(room, i, (size_t)best, first, size_bytes)))) {
                 best = (long)i;
             }
         }

@@ -52,7 +52,10 @@ void disk_capacity_demand(struct disk_capacity *room, uint64_t pool_id, uint64_t
 void disk_capacity_weigh_pairs(struct disk_capacity *room);
 /* For a VM that could run on either host. */
 void disk_capacity_add_pair(struct disk_capacity *room, uint64_t host_id, uint64_t other_id, uint64_t memory_bytes);
-/* The least loaded first, if pairs are weighed, and then by free space; returns how many, up to `copies`. */
+/*
+ * The least loaded first, if pairs are weighed, and then by free space. Hosts that do not respond come last.
+ * Returns how many, up to `copies`.
+ */
 unsigned disk_capacity_choose(const struct disk_capacity *room, uint64_t size_bytes,
                           unsigned copies, uint64_t ret_host_ids[DISK_COPIES_MAX]);
 uint64_t disk_capacity_left(const struct disk_capacity *room, uint64_t host_id);

@@ -12,6 +12,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/silence_events.h"
+#include "consensus/state/record.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
 #include "node-agent/decide/leader/controller_private.h"
@@ -44,9 +46,9 @@ bool controller_death_done(struct controller *controller, uint64_t proposal_id, 
 /* Another leader may have said that it is silent. */
 static bool is_told(const struct cluster_state *state, const Drover__HostRecord *record)
 {
-    static const char *const ends[] = {"host.heard", "host.up", "host.rebooted", "host.agent_restarted", "host.dead", "host.left", NULL};
-    const struct controller_subject subject = {.host_id = record->host_id};
-    return controller_is_told(state, "host.suspect", subject, ends);
+    bool silent[LIMIT_HOSTS];
+    silence_events_mark(cluster_state_view(state), silent);
+    return silent[record_host_position(cluster_state_view(state), record->host_id)];
 }
 
 /* Shown, and told, long before anything is done about it. */

@@ -511,8 +511,9 @@ static uint64_t first_until_ms(const struct look *look)
 /* A new disk, whose other host is away: it is of use on this one, and the other copy is filled later. */
 static bool goes_ahead(const struct look *look)
 {
+    bool fenced = look->other_host != NULL && look->other_host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     return look->other == NULL || (look->seen->link != DISK_LINK_CONNECTED &&
-                                   look->view->now_ms >= first_until_ms(look));
+                                   (fenced || look->view->now_ms >= first_until_ms(look)));
 }
 
 static bool may_connect(const struct look *look)

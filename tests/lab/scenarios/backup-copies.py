@@ -45,6 +45,7 @@ def typed(s: Scenario, host: Host, figure: str, command: str) -> str:
 
 def check_disk(s: Scenario, host: Host) -> None:
     disk = host.api("/disks/" + host.api("/vms/web")["spec"]["disks"][0]["disk"])
+    s.check(all(copy["host"] != s.lab.hosts[0].name for copy in disk["copies"]), f"the restore has put a replica on the lost host: {disk}")
     saved = host.run(f"sha256sum < {IMAGE}", timeout=120).out
     current = {copy["host"] for copy in disk["copies"] if copy["state"] == "current"}
     holders = [one for one in s.lab.hosts if one.name in current]
@@ -77,6 +78,7 @@ def run(s: Scenario) -> None:
     said = typed(s, host, "file", "drover vm files web /etc/motd")
     s.check_safety(said == "of the copy\n", f"it is not the file: {said}")
     host.run("drover vm delete web --disks", timeout=120)
+    s.check(any(event["kind"] == "host.suspect" for event in s.cluster.events()), "the lost host has not been reported yet")
     typed(s, host, "restore", "drover vm restore web --no-start")
     check_disk(s, host)
     server.run("systemctl stop droverd", timeout=120)

@@ -40,6 +40,39 @@ static uint64_t running_web(struct world *world)
 
 /* ---- made -------------------------------------------------------------------------- */
 
+static void report_host(struct world *world, uint64_t host_id, const char *kind)
+{
+    Drover__Event event = DROVER__EVENT__INIT;
+    Drover__EventAdd add = DROVER__EVENT_ADD__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    event.kind = (char *)(uintptr_t)kind;
+    event.host_id = host_id;
+    add.event = &event;
+    command.what_case = DROVER__COMMAND__WHAT_EVENT_ADD;
+    command.event_add = &add;
+    assert_done(world_apply(world, &command));
+}
+
+static void test_a_host_that_does_not_respond_is_chosen_last(void **state)
+{
+    struct world *world = *state;
+
+    disk_world_hosts(world, 3);
+    assert_done(disk_world_storage(world, 1, 500 * GIB, ""));
+    report_host(world, 1, "host.suspect");
+    assert_done(disk_world_create(world, "avoids", GIB, 2));
+    assert_int_equal(disk_world_state(world, 1, 1), NO_COPY);
+    report_host(world, 1, "host.heard");
+    assert_done(disk_world_create(world, "returns", GIB, 1));
+    assert_int_equal(disk_world_state(world, 2, 1), MAKING);
+    report_host(world, 1, "host.suspect");
+    assert_done(disk_world_create(world, "fits-only-there", 200 * GIB, 1));
+    assert_int_equal(disk_world_state(world, 3, 1), MAKING);
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(world->state))->level = 3;
+    assert_done(disk_world_create(world, "as-in-older-releases", GIB, 1));
+    assert_int_equal(disk_world_state(world, 4, 1), MAKING);
+}
+
 static void test_a_disk_goes_where_most_room_is(void **state)
 {
     struct world *world = *state;
@@ -889,6 +922,7 @@ static void test_writes_stand_for_a_full_host_only_while_they_wait_for_its_copy(
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        STATE_TEST(test_a_host_that_does_not_respond_is_chosen_last),
         STATE_TEST(test_a_disk_goes_where_most_room_is),
         STATE_TEST(test_a_refusal_names_each_host_with_its_reason),
         STATE_TEST(test_new_copies_become_current_together),

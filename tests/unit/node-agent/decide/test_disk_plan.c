@@ -94,6 +94,25 @@ static void test_a_new_disk_reconnects_if_its_peer_stays_inconsistent(void **sta
     assert_int_equal(plan_of(*state, 1, &seen).word.kind, DISK_WORD_CURRENT);
 }
 
+static void test_a_new_disk_does_not_wait_for_a_fenced_host(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true, .attached = true, .own = DISK_DATA_EMPTY, .size_bytes = 40 * GIB};
+    struct disk_view view = {.host_id = 1, .settled = true, .now_ms = 2, .made_since_ms = 1, .patience_ms = 1000};
+    struct disk_plan plan;
+
+    disk_world_hosts(world, 3);
+    assert_done(disk_world_create(world, "web", 40 * GIB, 0));
+    assert_done(disk_world_made(world, WEB, 1));
+    view.incarnation = cluster_state_host(world->state, 1)->incarnation;
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &seen, &view, &plan);
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &seen, &view, &plan);
+    assert_int_equal(plan.order.kind, DISK_ORDER_FIRST);
+    assert_true(plan.order.alone);
+}
+
 static void test_a_host_that_receives_nothing_leaves_its_peer_in_sync(void **state)
 {
     struct disk_seen seen = writing();
@@ -895,6 +914,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STATE_TEST(test_nothing_is_done_while_all_is_well),
         STATE_TEST(test_a_new_disk_reconnects_if_its_peer_stays_inconsistent),
+        STATE_TEST(test_a_new_disk_does_not_wait_for_a_fenced_host),
         STATE_TEST(test_a_host_that_receives_nothing_leaves_its_peer_in_sync),
         STATE_TEST(test_writes_go_on_only_once_the_other_copy_is_recorded_as_behind),
         STATE_TEST(test_a_host_without_good_data_calls_no_other_copy_behind),
