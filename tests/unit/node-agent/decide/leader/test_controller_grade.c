@@ -201,12 +201,12 @@ static void test_vms_do_not_return_to_a_host_graded_evacuate(void **state)
 static void test_new_replicas_go_to_healthy_hosts_first(void **state)
 {
     struct failing_world *f = *state;
-    Drover__ClusterState record = *cluster_state_view(f->world.state);
     Drover__HostStorage storage = DROVER__HOST_STORAGE__INIT;
     Drover__HostRecord hosts[3], *pointers[] = {&hosts[0], &hosts[1], &hosts[2]};
     uint64_t chosen[DISK_COPIES_MAX];
     fail_host(f, 1, FAULT(MEMORY), true);
     fail_host(f, 2, FAULT(DISK), false);
+    Drover__ClusterState record = *cluster_state_view(f->world.state);
     storage.pool_bytes = 1024 * MIB;
     for (unsigned i = 0; i < 3; i++) {
         hosts[i] = *world_host(&f->world, i + 1);
