@@ -24,7 +24,9 @@ for chunk in 0 1 2 3 4 5 6 7; do
     sleep 1.5
     busybox blkdiscard -o $(({offset} + chunk * 65536)) -l 65536 /dev/mapper/twin
     dd if=/dev/mapper/drover-pool_tmeta of=/tmp/metadata bs=1M iflag=direct status=none
-    thin_check /tmp/metadata 2>&1 || break
+    loop=$(losetup --find --show /tmp/metadata) # Debian 12's thin_check needs direct I/O
+    thin_check $loop 2>&1 || break
+    losetup --detach $loop
 done
 dmsetup suspend --noflush --nolockfs drover-pool_tmeta
 """
@@ -38,7 +40,8 @@ def run(s: Scenario) -> None:
     guest.run(f"dd if=/dev/urandom of=/dev/vda bs=1M seek={OWN_MIB} count=1 conv=fsync")
     for host, at_mib, finding in zip(guest.pair, (SHARED_MIB, OWN_MIB), ("Bad reference count", "have leaked"), strict=True):
         said = host.run(DISCARD.format(device=guest.device, offset=at_mib << 20), timeout=90).out
-        s.check(finding in said or image.release() == "bookworm", f"thin_check accepts the pool, so this run shows nothing: {said}")
+        s.say(f"{host.name}: {said}")
+        s.check(finding in said or image.host_release() == "bookworm", f"thin_check accepts the pool, so this run shows nothing: {said}")
     s.say("power cut: all hosts")
     for host in s.lab.hosts:
         host.power_cut()
