@@ -26,7 +26,7 @@ MODULES = ("dm-crypt", "ecb", "xts", "algif_skcipher", "algif_hash")
 # Of Debian 12 or 13, where names differ: with all libraries that they depend on.
 PACKAGES = """$(names() { apt-cache search --names-only "$1" | cut -d' ' -f1; }
 apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts --no-breaks --no-replaces --no-enhances systemd cryptsetup-bin \
-    $(names '^systemd-cryptsetup$') $(names '^libtss2-(esys|rc|tcti-device)') | grep -E '^(lib|systemd|cryptsetup)' | sort -u)"""
+    $(names '^systemd-cryptsetup$') $(names '^libtss2-(esys|rc|tcti-device)') | grep -E '^(lib|zlib|systemd|cryptsetup)' | sort -u)"""
 PROGRAMS = {"sbin/cryptsetup": "cryptsetup", "bin/systemd-cryptenroll": "systemd-cryptenroll", "lib/systemd/systemd-cryptsetup": "systemd-cryptsetup",
             "bin/systemd-cryptsetup": "systemd-cryptsetup"}
 OPENED = ("libtss2-esys.so.0", "libtss2-rc.so.0", "libtss2-tcti-device.so.0", "libcryptsetup.so.12")  # by name, while they run
