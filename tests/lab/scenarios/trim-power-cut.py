@@ -16,12 +16,13 @@ FRESH = SPOILS = True
 SHARED_MIB, OWN_MIB = 1, 16
 KEPT = "dd if=/dev/vda bs=1M skip=4 count=4 iflag=direct 2>/dev/null | md5sum"
 # Below DRBD and without droverd, no flush follows, so the pool's last commit can be one during the discard.
+# The kernel commits a change within two seconds, and then nothing for one second.
 DISCARD = """set -e
 export DM_DISABLE_UDEV=1
 systemctl stop droverd
 dmsetup table {device}-data | dmsetup create twin
 for chunk in 0 1 2 3 4 5 6 7; do
-    sleep 1.5
+    sleep 3.5
     busybox blkdiscard -o $(({offset} + chunk * 65536)) -l 65536 /dev/mapper/twin
     dd if=/dev/mapper/drover-pool_tmeta of=/tmp/metadata bs=1M iflag=direct status=none
     loop=$(losetup --find --show /tmp/metadata) # Debian 12's thin_check needs direct I/O
