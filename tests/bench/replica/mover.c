@@ -21,6 +21,8 @@
 #ifdef RELEASED
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
+#define byte_range  thin_range
+#define byte_ranges thin_ranges
 #else
 #include "proto/standby_secrets.h"
 #include "standby/replica_move/seed.h"
