@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from lab import image
+from lab import image, old_pool
 from lab.caching.shell_guest import ShellGuest
 
 if TYPE_CHECKING:
@@ -20,6 +20,7 @@ KEPT = "dd if=/dev/vda bs=1M skip=4 count=4 iflag=direct 2>/dev/null | md5sum"
 DISCARD = """set -e
 export DM_DISABLE_UDEV=1
 systemctl stop droverd
+lvchange -q {ours} --discards passdown drover/pool # as on a device: the lab's pool is in a file
 dmsetup table {device}-data | dmsetup create twin
 for chunk in 0 1 2 3 4 5 6 7; do
     sleep 3.5
@@ -40,8 +41,7 @@ def run(s: Scenario) -> None:
     s.cluster.ask("snapshot", "create", guest.name, "shares")
     guest.run(f"dd if=/dev/urandom of=/dev/vda bs=1M seek={OWN_MIB} count=1 conv=fsync")
     for host, at_mib, finding in zip(guest.pair, (SHARED_MIB, OWN_MIB), ("Bad reference count", "have leaked"), strict=True):
-        said = host.run(DISCARD.format(device=guest.device, offset=at_mib << 20), timeout=90).out
-        s.say(f"{host.name}: {said}")
+        said = host.run(DISCARD.format(ours=old_pool.OURS, device=guest.device, offset=at_mib << 20), timeout=90).out
         s.check(finding in said or image.host_release() == "bookworm", f"thin_check accepts the pool, so this run shows nothing: {said}")
     s.say("power cut: all hosts")
     for host in s.lab.hosts:
