@@ -47,6 +47,18 @@ static int devices_create(const struct instance *instance, struct error *err)
     return 0;
 }
 
+/* crun gives its standard streams to the container's root user, who could then lock the host out of /dev/null. */
+static int null_device_replace(struct error *err)
+{
+    static const char copy[] = INSTANCE_WORK "/null";
+    struct stat status;
+    if (stat("/dev/null", &status) != 0 || mknod(copy, S_IFCHR, status.st_rdev) != 0 || chmod(copy, 0666) != 0 ||
+        mount(copy, "/dev/null", NULL, MS_BIND, NULL) != 0) {
+        return error_set(err, -errno, "cannot copy /dev/null for the container: %s", strerror(errno));
+    }
+    return 0;
+}
+
 int instance_prepare(struct instance *instance, struct error *err)
 {
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
@@ -58,6 +70,7 @@ int instance_prepare(struct instance *instance, struct error *err)
     char path[LIMIT_PATH_SIZE];
     instance->late_cause = shares_find(instance->launch->spec, path);
     int rv = shares_check(instance->launch, err);
+    rv = rv != 0 ? rv : null_device_replace(err);
     rv = rv != 0 ? rv : userns_claim(&instance->userns, err);
     return rv != 0 ? rv : devices_create(instance, err);
 }

@@ -75,7 +75,7 @@ def by_hand(disk: str, mounted: bool = False) -> Iterator[tuple[int, float]]:
         subprocess.run(mount.split(), check=True)
     began = time.monotonic()
     with subprocess.Popen(["sh", "-c", f"{':' if mounted else mount} && exec {crun} run --config {disk}.json {name}"],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:  # crun would change the owner of /dev/null
         try:
             assert process.stdout is not None
             output = process.stdout.fileno()

@@ -6,6 +6,7 @@ import os
 import random
 import shutil
 import socket
+import stat
 import subprocess
 
 import harness
@@ -112,6 +113,23 @@ def test_root_is_unprivileged_outside(directory, root):
         for script in ("mknod /disk b 7 0", "echo 1 > /proc/sys/vm/drop_caches", "echo 1 > /sys/fs/cgroup/cgroup.freeze",
                        "mount -t ext4 /bin/busybox /tmp", "ls /proc/1/fd/3"):
             assert container.run(script)[0] > 0, script
+
+
+def test_the_hosts_null_device_is_left_alone(directory, root):
+    stand_in = f"{directory}/null"  # so that a failure does not harm this machine
+    os.mknod(stand_in, stat.S_IFCHR, os.stat(os.devnull).st_rdev)
+    os.chmod(stand_in, 0o666)
+    subprocess.run(["mount", "--bind", stand_in, os.devnull], check=True)
+    subprocess.run(["mount", "-o", "remount,bind,dev", os.devnull], check=True)
+    try:
+        with started(directory, [root]) as container:
+            container.sh("rm /bin/chpasswd; printf '#!/bin/sh\\nbusybox chmod 600 /proc/self/fd/1 /dev/null; true' > /bin/chpasswd; "
+                         "busybox chmod +x /bin/chpasswd")
+            assert container.ask_agent("guest-set-user-password", username="root", password="YQ==") == {"return": {}}
+    finally:
+        subprocess.run(["umount", "--lazy", os.devnull], check=True)
+    after = os.stat(stand_in)
+    assert (after.st_uid, after.st_gid, stat.S_IMODE(after.st_mode)) == (0, 0, 0o666), after
 
 
 def test_further_disks_host_paths_and_devices(directory, root):
