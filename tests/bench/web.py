@@ -111,7 +111,7 @@ def open_page(address: str, token: str, over: threading.Event) -> None:
     """Until its host ends, or that is enough."""
     try:
         use_page(address, token, over)
-    except (OSError, http.client.HTTPException):
+    except (OSError, KeyError, http.client.HTTPException):  # KeyError: a host that stops answers with an error
         if not over.is_set():
             raise
 
