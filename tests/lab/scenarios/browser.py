@@ -55,6 +55,7 @@ class Console:
         page.press("Open console")
         page.until("a window opens", lambda: len(page.driver.window_handles) == 2)
         self.own = next(window for window in page.driver.window_handles if window != self.first)
+        page.driver.switch_to.window(self.first)  # the console has hidden it, and a hidden page is not updated
 
     def close(self) -> None:
         driver = self.page.driver
