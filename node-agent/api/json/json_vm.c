@@ -267,7 +267,9 @@ static const char *state_of(const Drover__VmRecord *vm, const struct cluster_sta
         return "migrating";
     }
     if (wanted_up(vm) && report_predates_arrival(vm, seen->status)) {
-        return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING ? "running" : "paused";
+        /* A pause or resume that was requested during the migration is not applied yet. */
+        bool pause = vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
+        return pause != !!seen->status->paused_wanted ? "migrating" : pause ? "paused" : "running";
     }
     bool current = seen->status != NULL && seen->status->epoch == vm->epoch && seen->host_id == vm->owner_host_id;
     /* Until its start is in the log, a migration would be refused as that of a VM that does not run. */

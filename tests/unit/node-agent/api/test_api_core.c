@@ -259,6 +259,16 @@ static void test_a_migrated_vm_runs_before_its_target_reports(void **state)
     f->backend.status_host_id = status.epoch = 2;
     status.run_state = DROVER__VM_RUN_STATE__VM_RUN_INCOMING;
     assert_vm_state(f, "running");
+    (void)ask(f, "POST", "/vms/web1/pause", NULL, 200);
+    assert_vm_state(f, "migrating"); /* no VMM has reported the pause */
+    f->backend.status_host_id = status.epoch = 1;
+    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_HANDED_OVER;
+    assert_vm_state(f, "migrating");
+    status.paused_wanted = true;
+    assert_vm_state(f, "paused");
+    (void)ask(f, "POST", "/vms/web1/resume", NULL, 200);
+    assert_vm_state(f, "migrating");
+    f->backend.status_host_id = status.epoch = 2;
     status.run_state = DROVER__VM_RUN_STATE__VM_RUN_FAILED;
     assert_vm_state(f, "failed");
     f->backend.status = NULL;
