@@ -255,6 +255,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/move_progress.h \
 	consensus/state/storage/replica_discard.c consensus/state/storage/replica_discard.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
+	consensus/state/storage/replica_detach.c consensus/state/storage/replica_detach.h \
 	consensus/state/storage/replica_takeover.c consensus/state/storage/replica_takeover.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
 	consensus/state/storage/write_cache.c consensus/state/storage/write_cache.h \

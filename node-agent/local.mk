@@ -496,6 +496,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/task_record_status.c node-agent/status/task_record_status.h \
 	node-agent/status/task_status.c node-agent/status/task_status.h node-agent/status/task_status_types.h \
 	node-agent/status/tasks.c node-agent/status/tasks.h \
+	node-agent/storage/detach_evidence.c node-agent/storage/detach_evidence.h \
 	node-agent/storage/disk_engine.c node-agent/storage/disk_engine.h \
 	node-agent/storage/disk_job.c node-agent/storage/disk_job.h \
 	node-agent/storage/ipsec_xfrm.c node-agent/storage/ipsec_xfrm.h \

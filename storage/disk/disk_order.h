@@ -66,7 +66,6 @@ struct disk_order {
     bool full_resync; /* DISCONNECT: a wrong peer may have cleared the bitmap, so the next resync ignores it */
     bool alone;
     bool expendable;       /* the local replica is out of date, so its pending writes may fail */
-    bool unless_dropped;   /* ATTACH: DROVER_ESTALEEPOCH if, in this boot, it lost its device without DETACH */
     bool half_filled;      /* PROMOTE, with `alone`: even if the replica is inconsistent */
     const char *made_from; /* MAKE: the snapshot to clone, as "UID-PLACE"; "": none */
     uint64_t compare_index, from_bytes; /* COMPARE; the index identifies the verification */

@@ -16,6 +16,10 @@
 #define DISK_WORK_DISKS   1024u
 #define DISK_POOL_MISSING "missing" /* stands for the missing devices */
 #define DISK_MINOR_FIRST  10000u
+/* Followed by a DRBD minor, in the folder: holds the boot ID of the last attach, until DISK_ORDER_DETACH. */
+#define DISK_ATTACH_NOTE "minor-"
+/* After that name: DRBD's helper has seen an I/O error detach the replica while the disk was open for writing. */
+#define DISK_ERROR_NOTE_ENDING ".failed"
 #define DISK_PORT_FIRST   17000u
 /* The file in the state directory with the seconds that the last activation of the pool took. */
 #define DISK_POOL_OPENED "opened"

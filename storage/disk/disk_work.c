@@ -183,8 +183,11 @@ static int set_helper(struct step *step)
                    "or HANDLER minor-N.\n"
                    "if [ -e \"%s/$2\" ]; then\n"
                    "    [ \"$1\" = local-io-error ] || exit 0\n"
-                   "    hold=" DRBD_HOLD_PREFIX "$2\n"
+                   "    hold=" DRBD_HOLD_PREFIX "$2 note=\"%s/$2" DISK_ERROR_NOTE_ENDING "\"\n"
                    "    : >\"$hold\"\n"
+                   "    if grep -qE \"^${2#minor-}: .* ro:[^ ]*Primary.* ds:Failed/(UpToDate|DUnknown)\" /proc/drbd; then\n"
+                   "        touch \"$note\" && sync \"$note\" \"${note%%/*}\" &\n"
+                   "    fi\n"
                    "    n=0\n"
                    "    while [ -e \"$hold\" ] && [ $((n += 1)) -le " HOLD_DS " ] &&\n"
                    "        grep -q \"^${2#minor-}: .* ro:Primary/.* ds:Failed/UpToDate\" /proc/drbd; do sleep 0.1; done\n"
@@ -197,7 +200,7 @@ static int set_helper(struct step *step)
                    "    exit 1 ;;\n"
                    "esac\n"
                    "exec /sbin/drbdadm \"$@\"\n",
-                   folder, folder);
+                   folder, folder, folder);
     int error = file_is(path, text) ? 0 : write_helper(folder, path, text);
     if (error != 0) {
         return error_set(step->err, error, "%s: %s", path, strerror(-error));
@@ -601,16 +604,11 @@ static int attach(struct step *step)
     const struct storage_pool *pool = step->work->pool;
     char data_path[32], meta_path[32], note[512], boot[64];
     struct device_map_info volume, meta = {0}, data = {0};
-    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
-                   step->names.minor);
+    (void)snprintf(note, sizeof(note), "%s/" DISK_ATTACH_NOTE "%" PRIu32, step->work->folder, step->names.minor);
     read_boot(boot, sizeof(boot));
     int error = open_drbd(step);
     bool has_device = read_state(step) == 0;
-    bool dropped = step->state.disk <= DRBD_DISK_FAILED && file_is(note, boot);
-    bool was_given_up = has_device && dropped;
-    if (error == 0 && dropped && step->order->unless_dropped) {
-        return error_set(step->err, DROVER_ESTALEEPOCH, "the local replica was detached, and may have missed writes");
-    }
+    bool was_given_up = has_device && step->state.disk <= DRBD_DISK_FAILED && file_is(note, boot);
     bool active = find_volume(step, &volume) == 0;
     error = error != 0 || !active ? error : prepare_head(step, was_given_up);
     if (error == 0 && active && read_volume(pool, step->order->uid) != 0) {
@@ -1024,8 +1022,7 @@ static int detach(struct step *step)
     if (error != 0) {
         return fail(step, error, "cannot detach it");
     }
-    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
-                   step->names.minor);
+    (void)snprintf(note, sizeof(note), "%s/" DISK_ATTACH_NOTE "%" PRIu32, step->work->folder, step->names.minor);
     (void)unlink(note); /* only others' devices matter to it */
     for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
         error = device_map_remove(layers[i]);
@@ -1176,6 +1173,9 @@ static int remove_it(struct step *step)
         note_path(step, ".compared", compared, sizeof(compared));
         (void)unlink(compared);
         note_path(step, RESYNC_NOTE, lock, sizeof(lock));
+        (void)unlink(lock);
+        (void)snprintf(lock, sizeof(lock), "%s/" DISK_ATTACH_NOTE "%" PRIu32 DISK_ERROR_NOTE_ENDING, step->work->folder,
+                       step->names.minor);
         (void)unlink(lock);
         (void)snprintf(lock, sizeof(lock), "%s/" DISK_WORK_SEED_FILE "-%s", step->work->folder, step->order->uid);
         (void)unlink(lock);

@@ -25,6 +25,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
+#include "consensus/state/storage/replica_detach.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/replica_takeover.h"
 
@@ -354,7 +355,9 @@ static int check_given_up(struct apply_step *step, const Drover__DiskRecord *dis
         return step_refuse_field(step, DROVER_ECONFLICT, "disk_in_use", "disks[].path",
                                  "disk '%s{disk}' is in use, or about to be, on host %s", disk->name, speaker);
     }
-    return other != NULL && !other->restarted && disk_copy_usable(disk, other->host_id)
+    bool missed_writes =
+        order->detached && step->record->level >= REPLICA_DETACH_LEVEL && replica_detach_is_unrecorded(disk, order->host_id);
+    return missed_writes || (other != NULL && !other->restarted && disk_copy_usable(disk, other->host_id))
                ? 0
                : step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica",
                              "disk '%s{disk}' has no other replica that is in sync", disk->name);

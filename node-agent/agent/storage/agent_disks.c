@@ -42,6 +42,7 @@
 #include "node-agent/decide/storage/space_report.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
+#include "node-agent/storage/detach_evidence.h"
 #include "node-agent/storage/disk_engine.h"
 #include "storage/disk/disk_task.h"
 #include "storage/io_stall.h"
@@ -100,6 +101,7 @@ struct entry {
     bool is_filled;       /* something comes */
     unsigned refusals;    /* as in disk_view */
     uint64_t ready_index, behind_index, blocked_index; /* the same */
+    bool is_clean;        /* it was attached at the last look, without evidence of a detach */
     uint64_t ready_ms;    /* when it was last reported ready */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
@@ -163,6 +165,7 @@ struct agent_disks {
     Drover__DiskStatus *report;
     Drover__DiskStatus **report_list;
     size_t report_capacity;
+    uint32_t unordered_slots[DISK_WORK_DISKS], in_use_slots[DISK_WORK_DISKS]; /* of the lease request */
     Drover__PoolStatus *pool_list[POOLS_REPLICATED_MAX];
     void (*closed)(void *owner);
     void *closed_owner;
@@ -397,6 +400,7 @@ static void say(struct agent_disks *disks, struct entry *entry, const struct dis
         break;
     case DISK_WORD_BEHIND:
         behind.copy_host_id = word->copy_host_id;
+        behind.detached = word->detached;
         behind.why = (char *)(uintptr_t)word->why; /* only packed from */
         SAY(disks, entry->disk_id, disk_behind, DISK_BEHIND, &behind);
         break;
@@ -1176,6 +1180,10 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     entry->is_filled = filling && seen.link == DISK_LINK_CONNECTED;
     entry->refusals = filling && !entry->is_filled ? entry->refusals : 0;
     start_repair(disks, entry, disk, &seen, now_ms);
+    enum replica_detach detach = entry->is_clean && seen.attached
+                                     ? REPLICA_DETACH_NONE
+                                     : detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, disk->slot);
+    entry->is_clean = seen.attached && detach == REPLICA_DETACH_NONE;
     const struct disk_view view = {
         .host_id = context->self.host_id,
         .incarnation = context->self.incarnation,
@@ -1188,6 +1196,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .ready_index = entry->ready_index,
         .behind_index = entry->behind_index,
         .blocked_index = entry->blocked_index,
+        .detach = detach,
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
@@ -1211,6 +1220,9 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;
     entry->blocked_index = plan.blocked_index;
+    if (plan.clear_detach) {
+        detach_evidence_clear(disks->folder, disk->slot);
+    }
     if (plan.unblock) {
         disk_engine_unblock(part->engine, disk->uid);
     }
@@ -1429,9 +1441,38 @@ static Drover__PoolStatus *report_part(struct part *part)
     return pool.ready ? &part->pool : NULL;
 }
 
+/* The leader assigns VMs as soon as it has granted the lease, so this waits neither for the pool nor for the log. */
+static void report_detached(struct agent_disks *disks, Drover__LeaseRequest *request)
+{
+    const struct member_context *context = disks->context;
+    const Drover__ClusterState *record = cluster_state_view(context->state);
+    const Drover__HostRecord *self = cluster_state_host(context->state, context->self.host_id);
+    bool slots[LIMIT_DISKS];
+    memset(slots, self == NULL || strcmp(self->incarnation, context->self.incarnation) != 0, sizeof(slots));
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        slots[disk->slot] |= disk->vm_id != 0 && disk_copy(disk, context->self.host_id) != NULL;
+    }
+    detach_evidence_skip_attached(DETACH_EVIDENCE_STATES, slots);
+    request->detached_unordered_slots = disks->unordered_slots;
+    request->detached_in_use_slots = disks->in_use_slots;
+    for (uint32_t slot = 0; slot < LIMIT_DISKS; slot++) {
+        enum replica_detach detach =
+            slots[slot] ? detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, slot) : REPLICA_DETACH_NONE;
+        if (detach == REPLICA_DETACH_UNORDERED && request->n_detached_unordered_slots < DISK_WORK_DISKS) {
+            disks->unordered_slots[request->n_detached_unordered_slots++] = slot;
+        } else if (detach == REPLICA_DETACH_IN_USE && request->n_detached_in_use_slots < DISK_WORK_DISKS) {
+            disks->in_use_slots[request->n_detached_in_use_slots++] = slot;
+        }
+    }
+}
+
 void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request)
 {
     size_t count = 0;
+    if (disks->engine != NULL) {
+        report_detached(disks, request);
+    }
     if (disks->engine == NULL || !disk_engine_ready(disks->engine) ||
         !report_room(disks, disks->entry_count)) {
         return;

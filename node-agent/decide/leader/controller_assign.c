@@ -10,6 +10,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_detach.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/leader/controller_private.h"
 #include "node-agent/decide/leader/controller_restart.h"
@@ -249,11 +250,27 @@ static bool gives_up(struct controller *controller, const struct cluster_state *
     return proposal_id != 0;
 }
 
+/* The host is about to report a replica of the VM as out of date. An assignment would outdate the other one instead. */
+static bool has_stale_replica(const struct controller *controller, const struct cluster_state *state, uint64_t vm_id,
+                              uint64_t host_id)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const struct controller_host *host = controller_host_find(controller, host_id);
+    const Drover__LeaseRequest *report = host != NULL ? host->report : NULL;
+    return report != NULL && (replica_detach_outdates_vm(record, vm_id, host_id, REPLICA_DETACH_UNORDERED,
+                                                         report->detached_unordered_slots, report->n_detached_unordered_slots) ||
+                              replica_detach_outdates_vm(record, vm_id, host_id, REPLICA_DETACH_IN_USE,
+                                                         report->detached_in_use_slots, report->n_detached_in_use_slots));
+}
+
 /* Gives a VM without a host the one of the plan (0: none); returns ms until it wants another look. */
 static uint32_t place(struct controller *controller, const struct cluster_state *state,
                       const Drover__VmRecord *vm, uint64_t host_id, uint64_t now_ms)
 {
     struct placement_choice choice;
+    if (has_stale_replica(controller, state, vm->vm_id, host_id)) {
+        return controller->timing.confirm_retry_ms;
+    }
     bool fits = controller_plan_confirm(controller, state, vm, host_id, now_ms, &choice);
     struct controller_try *attempt = fits || controller->try_count < CONTROLLER_TRIES_MAX - TRIES_KEPT_FREE
                                          ? controller_try_get(controller, vm->vm_id)

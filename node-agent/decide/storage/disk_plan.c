@@ -250,19 +250,30 @@ static bool leave_given_up(struct look *look)
     return look->plan->order.alone && order(look, DISK_ORDER_DEMOTE);
 }
 
-/*
- * The peer's DRBD suspends no writes if this replica is detached, and that host may fail before it reports them. So this host
- * reports too, before an attach erases the evidence.
- */
-static bool attach(struct look *look)
+/* See replica_detach.h. It precedes the attach, which may erase the evidence. A primary's device has report_recovery(). */
+static bool report_detach(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
-    bool peer_writes = is_current(look->own) && !look->own->restarted && may_leave_to_peer(look) &&
-                       (seen->link != DISK_LINK_CONNECTED || seen->other == DISK_DATA_WHOLE);
-    if (peer_writes && seen->last_order == DISK_ORDER_ATTACH && seen->last_error == DROVER_ESTALEEPOCH) {
-        return !look->view->settled || say(look, DISK_WORD_BEHIND, look->own, "it was detached while its VM ran");
+    bool connected = seen->link == DISK_LINK_CONNECTED;
+    bool resynced = connected && seen->own == DISK_DATA_WHOLE && seen->other == DISK_DATA_WHOLE;
+    if (look->view->detach == REPLICA_DETACH_IN_USE && seen->attached &&
+        (resynced || !replica_detach_is_unrecorded(look->disk, look->own->host_id))) {
+        look->plan->clear_detach = true;
+        return false;
     }
-    look->plan->order.unless_dropped = peer_writes;
+    if (seen->leads || (connected && seen->other != DISK_DATA_WHOLE) ||
+        !replica_detach_outdates(cluster_state_view(look->state), look->disk, look->own->host_id, look->view->detach)) {
+        return false;
+    }
+    if (look->view->settled) {
+        (void)say(look, DISK_WORD_BEHIND, look->own, "it was detached while its VM ran");
+        look->plan->word.detached = true;
+    }
+    return true;
+}
+
+static bool attach(struct look *look)
+{
     look->plan->order.alone = is_current(look->own) && !is_current(look->other);
     return order(look, DISK_ORDER_ATTACH);
 }
@@ -876,7 +887,7 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
         return; /* nothing that is here without a record is touched: the state may be an old one */
     }
     look.other_host = look.other != NULL ? cluster_state_host(state, look.other->host_id) : NULL;
-    if (keep_blocked(&look)) {
+    if (keep_blocked(&look) || report_detach(&look)) {
         return;
     }
     report_recovery(&look);

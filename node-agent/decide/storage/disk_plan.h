@@ -13,6 +13,7 @@
  *  - a host connects a copy that is behind only once nothing can write to it there;
  *  - only the host that the log names is a disk's peer: by the pair's secret, or else by its address;
  *  - a disk in the bin is as that of a stopped VM until its copies are alike; then nothing of it is up;
+ *  - a replica that was detached under a writer is reported before it is used again, also after a reboot;
  *  - a VM goes on without this host's own copy only once the log has that as given up;
  *  - a VM's device is open for writing only where the record says that the VM may run, or is to
  *    arrive, and its guest reads nothing before a flush of all copies.
@@ -25,6 +26,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "consensus/state/storage/replica_detach.h"
 #include "proto/cluster.pb-c.h"
 #include "storage/disk/disk_order.h"
 
@@ -98,6 +100,7 @@ struct disk_word {
     uint64_t copy_host_id;
     uint64_t changed_index;
     bool inconsistent; /* READY: as in DiskReady */
+    bool detached;     /* BEHIND: as in DiskBehind */
     const char *why;
 };
 
@@ -106,6 +109,7 @@ struct disk_plan {
     uint64_t behind_index;
     uint64_t blocked_index; /* this replica's `changed_index` when it was first seen `blocked`; 0: it is not */
     bool unblock;
+    bool clear_detach; /* the evidence in `disk_view.detach` is no longer needed */
     struct disk_order order; /* NONE: nothing to do now. Borrows from the state, and from `seen`. */
     struct disk_word word;
     uint64_t wake_ms;        /* to look again then; 0: when something changes */
@@ -126,6 +130,7 @@ struct disk_view {
     uint64_t ready_index;      /* from disk_plan_ready_index() */
     uint64_t behind_index;     /* from the previous plan */
     uint64_t blocked_index;    /* the same */
+    enum replica_detach detach; /* this host's evidence */
     bool relink;               /* the link waits for long: the record may have other addresses than it */
     unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */

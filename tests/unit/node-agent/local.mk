@@ -769,6 +769,10 @@ tests_unit_node_agent_report_test_report_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFL
 tests_unit_node_agent_report_test_report_LDADD = cli/libcli.a $(API_TEST_LIBS) $(CURL_LIBS) $(FYAML_LIBS) $(LWS_LIBS) \
 	$(ARCHIVE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/storage/test_detach_evidence
+tests_unit_node_agent_storage_test_detach_evidence_SOURCES = tests/unit/node-agent/storage/test_detach_evidence.c tests/unit/support/unit.h
+tests_unit_node_agent_storage_test_detach_evidence_LDADD = $(AGENT_UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/storage/test_disk_task
 tests_unit_node_agent_storage_test_disk_task_SOURCES = tests/unit/node-agent/storage/test_disk_task.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

@@ -194,10 +194,10 @@ int disk_world_current(struct world *world, uint64_t disk_id, uint64_t host_id,
     return world_apply(world, &command);
 }
 
-int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
-                      uint64_t copy_host_id)
+static int report_behind(struct world *world, uint64_t disk_id, uint64_t host_id, uint64_t copy_host_id, bool detached)
 {
     Drover__DiskBehind behind = DROVER__DISK_BEHIND__INIT;
+    behind.detached = detached;
     behind.disk_id = disk_id;
     behind.host_id = host_id;
     behind.incarnation = run_of(world, host_id);
@@ -205,6 +205,17 @@ int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
     behind.why = text_of("it did not answer");
     COMMAND(disk_behind, DISK_BEHIND, &behind);
     return world_apply(world, &command);
+}
+
+int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
+                      uint64_t copy_host_id)
+{
+    return report_behind(world, disk_id, host_id, copy_host_id, false);
+}
+
+int disk_world_detached(struct world *world, uint64_t disk_id, uint64_t host_id)
+{
+    return report_behind(world, disk_id, host_id, host_id, true);
 }
 
 int disk_world_verified(struct world *world, uint64_t disk_id, uint64_t host_id, uint64_t differs_bytes)

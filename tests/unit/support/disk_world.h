@@ -34,6 +34,8 @@ int disk_world_current(struct world *world, uint64_t disk_id, uint64_t host_id,
                        uint64_t copy_host_id);
 int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
                       uint64_t copy_host_id);
+/* The host's own replica may have missed writes. */
+int disk_world_detached(struct world *world, uint64_t disk_id, uint64_t host_id);
 /* Ends the disk's verification. */
 int disk_world_verified(struct world *world, uint64_t disk_id, uint64_t host_id, uint64_t differs_bytes);
 

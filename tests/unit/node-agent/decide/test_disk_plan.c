@@ -642,30 +642,84 @@ static void test_a_replica_that_may_have_resynced_is_marked_only_after_a_new_rep
     assert_int_equal(disk_world_ready(world, WEB, 2), DROVER_ECONFLICT);
 }
 
+static struct disk_plan plan_detached(struct world *world, uint64_t host_id, const struct disk_seen *seen,
+                                      enum replica_detach detach)
+{
+    return plan_by(world, host_id, seen, (struct disk_view){.detach = detach});
+}
+
+static void assert_reports_detach(struct disk_plan plan, uint64_t host_id)
+{
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
+    assert_int_equal(plan.word.copy_host_id, host_id);
+    assert_true(plan.word.detached);
+    assert_false(plan.clear_detach);
+}
+
 static void test_a_detached_peer_reports_itself_before_it_is_attached_again(void **state)
 {
     struct world *world = *state;
-    struct disk_seen seen = {.made = true};
+    struct disk_seen seen = {.made = true, .link = DISK_LINK_CONNECTED}; /* the guest has no other replica */
     run_web(world);
-    assert_false(plan_of(world, 1, &seen).order.unless_dropped); /* the VM's own host */
-    assert_true(plan_of(world, 2, &seen).order.unless_dropped);
-
-    seen.last_order = DISK_ORDER_ATTACH;
-    seen.last_error = DROVER_ESTALEEPOCH;
-    seen.link = DISK_LINK_CONNECTED; /* the guest has no other replica */
-    struct disk_plan plan = plan_of(world, 2, &seen);
-    assert_int_equal(plan.order.kind, DISK_ORDER_ATTACH);
-    assert_false(plan.order.unless_dropped);
-
+    assert_int_equal(plan_detached(world, 2, &seen, REPLICA_DETACH_UNORDERED).order.kind, DISK_ORDER_ATTACH);
     seen.link = DISK_LINK_OFF;
-    plan = plan_of(world, 2, &seen);
-    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
-    assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
-    assert_int_equal(plan.word.copy_host_id, 2);
-    assert_done(disk_world_behind(world, WEB, 2, 2));
-    plan = plan_of(world, 2, &seen);
-    assert_int_equal(plan.order.kind, DISK_ORDER_ATTACH);
-    assert_false(plan.order.unless_dropped);
+    assert_int_equal(plan_detached(world, 1, &seen, REPLICA_DETACH_UNORDERED).order.kind, DISK_ORDER_ATTACH);
+    assert_int_equal(plan_detached(world, 2, &seen, REPLICA_DETACH_NONE).order.kind, DISK_ORDER_ATTACH);
+    assert_reports_detach(plan_detached(world, 2, &seen, REPLICA_DETACH_UNORDERED), 2);
+
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    seen.busy = true;
+    assert_reports_detach(plan_detached(world, 2, &seen, REPLICA_DETACH_UNORDERED), 2);
+    assert_done(disk_world_detached(world, WEB, 2));
+    assert_int_equal(disk_world_state(world, WEB, 2), BEHIND);
+    assert_int_not_equal(world_assign(world, 1, 2), 0);
+    seen.busy = false;
+    assert_int_equal(plan_detached(world, 2, &seen, REPLICA_DETACH_UNORDERED).order.kind, DISK_ORDER_ATTACH);
+}
+
+static void test_a_detach_after_a_clean_stop_outdates_nothing(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true};
+    run_web(world);
+    assert_done(world_stopped(world, 1, 1, 1, true));
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    assert_int_equal(plan_detached(world, 2, &seen, REPLICA_DETACH_UNORDERED).order.kind, DISK_ORDER_ATTACH);
+}
+
+static void test_an_error_under_a_writer_is_reported_after_both_hosts_have_rebooted(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true};
+    run_web(world);
+    assert_done(world_host_up(world, 1, "boot8", "run8"));
+    assert_done(world_host_up(world, 2, "boot9", "run9"));
+    assert_true(disk_copy_usable(disk_world_disk(world, WEB), 1));
+    assert_reports_detach(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE), 1);
+    assert_int_equal(disk_world_behind(world, WEB, 1, 1), DROVER_EWRONGSTATE);
+    assert_done(disk_world_detached(world, WEB, 1));
+    assert_false(disk_copy_usable(disk_world_disk(world, WEB), 1));
+    assert_true(disk_copy_usable(disk_world_disk(world, WEB), 2));
+
+    /* The last replica stays. */
+    assert_int_equal(plan_detached(world, 2, &seen, REPLICA_DETACH_IN_USE).order.kind, DISK_ORDER_ATTACH);
+    assert_int_equal(disk_world_detached(world, WEB, 2), DROVER_EWRONGSTATE);
+}
+
+static void test_the_evidence_of_an_error_stays_until_the_log_or_a_resync_has_replaced_it(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    run_web(world);
+    seen.leads = true;
+    assert_true(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE).clear_detach);
+    seen.own = DISK_DATA_EMPTY;
+    assert_false(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE).clear_detach);
+    assert_done(disk_world_ready(world, WEB, 1));
+    assert_true(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE).clear_detach);
+    seen.attached = false;
+    assert_false(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE).clear_detach);
 }
 
 /* Host 1 after a read error, which the log knows of. */
@@ -691,7 +745,8 @@ static void test_only_the_peer_counts_until_a_detached_replica_has_recovered(voi
     assert_false(disk_has_failed_on(disk_world_disk(world, WEB), 1));
     assert_int_equal(disk_world_behind(world, WEB, 1, 2), DROVER_ECONFLICT);
     assert_int_equal(disk_world_behind(world, WEB, 2, 2), DROVER_EWRONGSTATE);
-    assert_false(plan_of(world, 2, &(struct disk_seen){.made = true}).order.unless_dropped);
+    assert_int_equal(plan_detached(world, 2, &(struct disk_seen){.made = true}, REPLICA_DETACH_IN_USE).order.kind,
+                     DISK_ORDER_ATTACH);
     assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_ATTACH);
 
     seen.attached = true;
@@ -949,6 +1004,9 @@ int main(void)
         STATE_TEST(test_a_peer_that_is_ready_at_once_holds_up_no_write_and_no_start),
         STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
         STATE_TEST(test_a_detached_peer_reports_itself_before_it_is_attached_again),
+        STATE_TEST(test_a_detach_after_a_clean_stop_outdates_nothing),
+        STATE_TEST(test_an_error_under_a_writer_is_reported_after_both_hosts_have_rebooted),
+        STATE_TEST(test_the_evidence_of_an_error_stays_until_the_log_or_a_resync_has_replaced_it),
         STATE_TEST(test_only_the_peer_counts_until_a_detached_replica_has_recovered),
         STATE_TEST(test_writes_wait_until_the_log_has_each_read_error),
         STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),

@@ -189,6 +189,8 @@ void leader_ask_as(struct leader_fixture *f, uint64_t host_id, const char *incar
     request.sequence = ++f->sequence;
     request.unix_ms = f->wall_ms[host_id];
     request.stall = f->stall[host_id];
+    request.detached_in_use_slots = f->detached_slot[host_id];
+    request.n_detached_in_use_slots = f->detached_slot[host_id] != NULL;
     controller_lease_request(f->controller, f->cluster.state, &request, f->now_ms);
 }
 

@@ -30,6 +30,7 @@ struct leader_fixture {
     uint64_t required_index, answered_sequence, answered_wall_ms;
     uint64_t wall_ms[4]; /* by the hosts' clocks; 0: they don't tell */
     Drover__HostStall *stall[4]; /* that each host reports; NULL: none */
+    uint32_t *detached_slot[4];  /* that each host reports as detached in use; NULL: none */
     unsigned stalls_told, stall_ends_told;
     uint64_t older_id;   /* this host has the release before; 0: none */
     unsigned deaths, assigns, moves, cancels, unprovable, frozen, frozen_before, levels, places;

@@ -237,6 +237,24 @@ static bool is_fenced_beside(struct pool_vm other, const char *problem)
     return fenced;
 }
 
+static void test_no_vm_fails_over_to_a_detached_replica(void **state)
+{
+    struct leader_fixture *f = *state;
+    struct world *world = &(struct world){.state = f->cluster.state, .index = f->cluster.index};
+    assert_done(disk_world_storage(world, 2, 100 * GIB, ""));
+    assert_done(disk_world_storage(world, 3, 100 * GIB, ""));
+    uint64_t vm_id = run_in_pool(world, "aaaaaaaaaaaaaaaa", (struct pool_vm){"main", 2, true});
+    uint32_t slot = disk_world_disk(world, world_vm(world, vm_id)->spec->disks[0]->disk_id)->slot;
+    assert_done(world_host_dead(world, 3, DROVER__PROOF_KIND__PROOF_POWER_OFF));
+    f->cluster.index = world->index;
+    f->detached_slot[2] = &slot;
+    leader_pass(f, 10000, true, false);
+    assert_int_equal(f->assigns, 0);
+    slot++;
+    leader_pass(f, 3000, true, false);
+    assert_int_equal(f->assigned[2], 1);
+}
+
 static void test_a_hanging_pool_leaves_no_vm_of_another_pool_down(void **state)
 {
     (void)state;
@@ -301,6 +319,7 @@ int main(void)
         TEST(test_no_lease_is_withheld_while_no_quorum_can_write),
         TEST(test_a_stranded_vm_does_not_stop_one_that_works),
         cmocka_unit_test(test_a_hanging_pool_leaves_no_vm_of_another_pool_down),
+        cmocka_unit_test_setup_teardown(test_no_vm_fails_over_to_a_detached_replica, leader_setup, leader_teardown),
         TEST(test_stalled_pools_fail_over_one_host_at_a_time),
         TEST(test_pools_that_all_stall_stop_no_host),
         TEST(test_a_stalled_leader_wants_a_successor),

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A write meets a bad sector, and all hosts lose power before any droverd can report that. It happens on the VM's host, then on the peer.
+
+The stale replica never serves the VM, even if its host returns alone."""
+from __future__ import annotations
+
+import importlib
+from typing import TYPE_CHECKING
+
+from lab import own_disks
+
+if TYPE_CHECKING:
+    from lab.host import Host
+    from lab.scenario import Guest, Scenario
+
+COVERS = ("node-agent/decide/storage", "node-agent/storage", "storage/disk", "consensus/commands/storage")
+FRESH = SPOILS = LONG = True
+cuts = importlib.import_module("scenarios.disk-recovery-cuts")
+# DRBD sees this error as it does a medium error, which the layer below would pass on. It ends with the boot.
+SPOIL = """set -e
+set -- $(dmsetup table {name})
+printf '0 {at} linear %s %d\\n{at} 8 error\\n{after} %d linear %s %d\\n' $4 $5 $(($2 - {after})) $4 $(($5 + {after})) | dmsetup load {name}
+dmsetup resume {name}
+"""
+
+
+def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str) -> str:
+    """Returns the checksum of the acknowledged write. All hosts are off afterwards."""
+    owner, at = guest.host, cuts.PLACE_MIB * 2048
+    s.say(f"a write on {owner.name} meets a bad sector on {victim.name}")
+    checksum = owner.run("head -c 1M /dev/urandom | tee /run/new | md5sum").out
+    victim.run(SPOIL.format(name=f"drover-{uid}-data", at=at, after=at + 8))
+    for host in s.lab.hosts:
+        host.run("pkill -STOP -x droverd")
+    owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
+    victim.run("grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd && sleep 1")
+    for host in s.lab.hosts:
+        host.power_cut()
+    return checksum
+
+
+def run(s: Scenario) -> None:
+    guest = own_disks.create_vm(s)
+    disk = own_disks.wait_copies(s, guest, 90)
+    for is_peer in (False, True):
+        owner = guest.host
+        peer = own_disks.peer_of(s, disk, owner)
+        stale, whole = (peer, owner) if is_peer else (owner, peer)
+        checksum = write_unreported(s, guest, stale, disk["uid"])
+        first = [host for host in s.lab.hosts if host is not whole]
+        for host in first:
+            host.power_on()
+        for host in first:
+            host.wait_ready()
+        s.cluster.prefer(stale)
+        stale.run(f"until drover node list | grep -qi '^{whole.name} .*offline'; do sleep 2; done; sleep 5", timeout=60 + 4 * s.lease_s)
+        s.say(stale.run(["drover", "vm", "list"]).out + stale.run(["drover", "disk", "show", disk["name"]]).out)
+        s.check_safety(stale.run("pgrep -x drover-vmm", check=False).status != 0, f"the VM runs on the stale replica of {stale.name}")
+        whole.power_on()
+        whole.wait_ready()
+        s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
+        cuts.check_return(s, guest, disk["uid"], 1, checksum)
+    own_disks.check_copies(s, guest)
