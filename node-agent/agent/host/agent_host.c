@@ -422,6 +422,24 @@ static uint32_t look_after_shared(struct agent_host *host, bool settled)
     return agent_shared_tick(host->shared, settled, vacated);
 }
 
+static bool op_disks_stuck(void *owner, const Drover__VmRecord *vm)
+{
+    const struct agent_host *host = owner;
+    return agent_disks_stuck(host->disks, vm, clock_now_ms());
+}
+
+/* Its requests fail once the log shows that the VM has left. They reach no replica that counts. */
+static void disown_stuck_vmms(const struct agent_host *host)
+{
+    const Drover__VmStatus *status = NULL;
+    for (size_t i = 0; host_core_vmm_at(host->core, i, &status); i++) {
+        const Drover__VmRecord *vm = status != NULL ? cluster_state_vm(host->context->state, status->vm_id) : NULL;
+        if (vm != NULL && vm->late_writes == NULL && agent_disks_stuck(host->disks, vm, clock_now_ms())) {
+            vmm_supervisor_disown(host->supervisor, status->vm_id, status->epoch);
+        }
+    }
+}
+
 static bool op_disks_stand(void *owner, const Drover__VmRecord *vm)
 {
     const struct agent_host *host = owner;
@@ -462,6 +480,7 @@ static const struct host_core_ops core_ops = {
     .port_answers = op_port_answers,
     .disks_closed = op_disks_closed,
     .disks_lost = op_disks_lost,
+    .disks_stuck = op_disks_stuck,
     .pool_lost = op_pool_lost,
     .disks_stand = op_disks_stand,
     .start_vmm = op_start_vmm,
@@ -768,6 +787,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     }
     wait_ms = agent_turn_sooner(wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
+    disown_stuck_vmms(host);
     wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
     wait_ms = agent_turn_sooner(wait_ms, look_after_shared(host, settled));
     if (agent_disks_want_lease(host->disks)) {

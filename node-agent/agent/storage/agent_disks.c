@@ -94,6 +94,7 @@ struct entry {
     /* Since when this host's storage does not answer, a VM here waits for it, or another host would be better off; 0: it is well */
     uint64_t failing_ms, stranded_ms, lost_ms, fails_ms; /* `fails_ms`: as stranded, also while the VM is migrated */
     uint64_t stuck_ms;    /* since when only a start on another host helps a VM here */
+    bool peer_sound;      /* its host is online, and has the data */
     struct io_stall io;
     bool stalled;         /* its requests have waited below the pool for STALL_MS */
     uint64_t stalled_ms;  /* since when a VM here waits for that, and would not on another host */
@@ -589,7 +590,8 @@ size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, ui
     size_t count = 0;
     for (size_t i = 0; i < disks->entry_count && count < size; i++) {
         const struct entry *entry = &disks->entries[i];
-        bool stranded = is_since(entry->stranded_ms, now_ms, patience_ms) || is_long(entry->stuck_ms, now_ms) ||
+        bool stranded = is_since(entry->stranded_ms, now_ms, patience_ms) ||
+                        is_since(entry->stuck_ms, now_ms, LOST_MS + YIELD_MS) || /* its VMM could not be ended */
                         (timeout_ms != 0 && is_since(entry->stalled_ms, now_ms, timeout_ms - STALL_MS));
         const Drover__DiskRecord *disk = stranded ? disk_find(view, entry->disk_id) : NULL;
         if (disk != NULL) {
@@ -602,6 +604,11 @@ size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, ui
 static bool is_entry_lost(const struct entry *entry, uint64_t now_ms)
 {
     return is_long(entry->lost_ms, now_ms);
+}
+
+static bool is_entry_stuck(const struct entry *entry, uint64_t now_ms)
+{
+    return is_long(entry->stuck_ms, now_ms) && entry->peer_sound;
 }
 
 static bool is_entry_standing(const struct entry *entry, uint64_t now_ms)
@@ -626,6 +633,11 @@ static bool any_disk(const struct agent_disks *disks, const Drover__VmRecord *vm
 bool agent_disks_lost(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
 {
     return any_disk(disks, vm, now_ms, is_entry_lost);
+}
+
+bool agent_disks_stuck(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
+{
+    return any_disk(disks, vm, now_ms, is_entry_stuck);
 }
 
 bool agent_disks_stand(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
@@ -1171,6 +1183,9 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     since(&entry->fails_ms, disk_plan_fails(context->state, disk, &seen, context->self.host_id), now_ms);
     since(&entry->stranded_ms, entry->fails_ms != 0 && vm->migration == NULL, now_ms);
     since(&entry->stuck_ms, disk_plan_stuck(disk, &seen, context->self.host_id, entry->stuck_ms != 0), now_ms);
+    const Drover__DiskCopy *other = disk_copy_other(disk, context->self.host_id);
+    const Drover__HostRecord *peer = other != NULL ? cluster_state_host(context->state, other->host_id) : NULL;
+    entry->peer_sound = peer != NULL && peer->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_sound(disk, peer);
     if (entry->fails_ms != 0 && now_ms < entry->fails_ms + FAILS_MS) {
         wake_at(disks, entry->fails_ms + FAILS_MS);
     }

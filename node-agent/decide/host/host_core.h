@@ -93,6 +93,8 @@ struct host_core_ops {
     bool (*port_answers)(void *owner, const Drover__VmRecord *vm);
     /* Why this host cannot write its Raft log now; NULL: it can. Valid until the next call. NULL: it always can. */
     const char *(*log_stall)(void *owner);
+    /* A disk of the VM will never complete a request here again, and another host has its data. NULL: never. */
+    bool (*disks_stuck)(void *owner, const Drover__VmRecord *vm);
 };
 
 int host_core_create(const struct timing *timing,

@@ -292,6 +292,11 @@ static bool wants_to_run(const Drover__VmRecord *record)
            record->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
 }
 
+static bool is_stuck(const struct host_core *core, const Drover__VmRecord *record)
+{
+    return core->ops->disks_stuck != NULL && core->ops->disks_stuck(core->owner, record);
+}
+
 static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     if (vm->gone.unattended && core->leaving) {
@@ -316,10 +321,12 @@ static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover
         state_problem(core, vm, record, now_ms);
     }
     if (!host_disks_open(core, record)) {
-        if (core->ops->disks_lost != NULL && core->ops->disks_lost(core->owner, record)) {
+        bool stuck = is_stuck(core, record);
+        if (stuck || (core->ops->disks_lost != NULL && core->ops->disks_lost(core->owner, record))) {
             vm->gone = (struct host_gone){.epoch = record->epoch, .unable = true};
             (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason), "%s",
-                           cluster_state_view(core->state)->n_pools > 0
+                           stuck ? "its host lost access to both replicas of a disk"
+                           : cluster_state_view(core->state)->n_pools > 0
                                ? "the storage cannot open its disks on this host: see 'drover events'"
                                : "its disks are no longer on this host's storage");
             core->hurry = true;
@@ -533,6 +540,9 @@ static void owner_reconcile(struct host_core *core, struct host_vm *vm, struct h
     }
     if (vmm->status == NULL || abandon(core, vm, vmm, record, now_ms)) {
         return;
+    }
+    if (is_stuck(core, record)) { /* it keeps its lease until it is gone, or the watchdog would reset the host */
+        host_order_quit(core, vm, vmm, now_ms);
     }
     switch (host_vmm_state(vmm)) {
     case DROVER__VM_RUN_STATE__VM_RUN_RUNNING:

@@ -735,7 +735,8 @@ static bool open_device(struct look *look)
         look->plan->order.alone = !linked;
         return order(look, DISK_ORDER_PROMOTE);
     }
-    return seen->flushes == 0 ? order(look, DISK_ORDER_FLUSH) : false;
+    /* A flush of a suspended device would hang, and each repetition would leave another process behind. */
+    return seen->flushes == 0 && (seen->suspended || seen->no_data || order(look, DISK_ORDER_FLUSH));
 }
 
 static bool grow(struct look *look)
@@ -962,5 +963,5 @@ bool disk_plan_open(const struct cluster_state *state, const Drover__DiskRecord 
 {
     const Drover__VmRecord *vm = cluster_state_vm(state, disk->vm_id);
     return entitled(disk, vm, host_id) && is_current(disk_copy(disk, host_id)) && seen->primary &&
-           seen->flushes > 0 && !seen->suspended;
+           seen->flushes > 0 && !seen->suspended && !seen->no_data;
 }

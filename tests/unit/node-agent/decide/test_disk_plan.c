@@ -810,6 +810,10 @@ static void test_a_vm_is_stuck_after_read_errors_on_both_hosts(void **state)
     assert_false(disk_plan_stuck(disk_world_disk(*state, WEB), &seen, 1, true));
     seen.no_data = true;
     assert_true(disk_plan_stuck(disk_world_disk(*state, WEB), &seen, 1, false));
+    assert_false(disk_plan_open(((struct world *)*state)->state, disk_world_disk(*state, WEB), &seen, 1));
+    seen.attached = true;
+    seen.flushes = 0;
+    assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_NONE); /* a flush would hang */
 }
 
 static void test_a_replica_that_stays_detached_is_abandoned(void **state)

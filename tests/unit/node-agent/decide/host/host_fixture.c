@@ -147,6 +147,12 @@ static bool pool_lost(void *owner, const Drover__VmRecord *vm)
     return f->pool_lost;
 }
 
+static bool disks_stuck(void *owner, const Drover__VmRecord *vm)
+{
+    const struct host_fixture *f = owner;
+    return f->disks_stuck;
+}
+
 static bool disks_stand(void *owner, const Drover__VmRecord *vm)
 {
     const struct host_fixture *f = owner;
@@ -168,7 +174,7 @@ static bool port_answers(void *owner, const Drover__VmRecord *vm)
 }
 
 static const struct host_core_ops ops = {start_vmm, order_vmm, send_lease_request, propose, lease_changed, note, disks_open, disks_lost,
-                                         pool_lost, disks_stand, disks_closed, port_answers, NULL};
+                                         pool_lost, disks_stand, disks_closed, port_answers, NULL, disks_stuck};
 
 void host_fixture_new_run(struct host_fixture *f, const char *incarnation)
 {

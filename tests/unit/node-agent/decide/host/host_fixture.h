@@ -57,6 +57,7 @@ struct host_fixture {
     int64_t says_clock_s;    /* that the guest's clock chip is ahead */
     uint64_t says_lease_ns;
     bool pool_lost;
+    bool disks_stuck;
     bool disks_away, disks_lost; /* as the host's storage says */
     bool disks_stand; /* writes wait for another host */
     bool disks_in_use; /* by the storage itself, though no VM is left */

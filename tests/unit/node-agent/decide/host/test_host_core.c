@@ -701,6 +701,22 @@ static void test_a_vm_whose_disks_are_lost_here_is_left_to_another_host(void **s
     assert_non_null(strstr(f->reason, "storage"));
 }
 
+static void test_a_vm_whose_disk_is_stuck_is_ended_and_left_to_another_host(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = running_vm(f);
+    f->disks_stuck = f->disks_away = true;
+    assert_true(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 3000) > 0);
+    assert_true(f->orders[DROVER__CONTROL_REQUEST__ORDER_QUIT] > 0);
+    assert_int_not_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+    host_core_vmm_gone(f->core, vm, 1, "", false, f->now_ms);
+    tick(f);
+    tick(f);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+    assert_true(f->unable);
+    assert_non_null(strstr(f->reason, "both replicas"));
+}
+
 /* A VM that has just started, and whose guest lacks its disk. */
 static uint64_t awaits_disk(struct host_fixture *f)
 {
@@ -1003,6 +1019,7 @@ int main(void)
         HOST_TEST(test_crash_of_a_guest_is_told_before_it_starts_again),
         HOST_TEST(test_another_disc_is_ordered_until_the_vmm_has_it),
         HOST_TEST(test_answers_for_windows_go_once_its_agent_speaks),
+        HOST_TEST(test_a_vm_whose_disk_is_stuck_is_ended_and_left_to_another_host),
         HOST_TEST(test_a_vm_that_has_lost_its_pool_is_given_up_only_once_it_is_frozen),
         HOST_TEST(test_a_vm_can_be_killed_while_its_vmm_waits_for_a_lost_pool),
         HOST_TEST(test_a_vm_whose_disks_are_lost_here_is_left_to_another_host),
