@@ -82,6 +82,7 @@ def store_container(u: Upgrade) -> None:
 
 def upgrade_dr_site(u: Upgrade) -> None:
     u.update("dr", u.two.cellar)
+    u.two.second.run("dmsetup ls --target crypt | grep -q ^drover_crypt_")  # the default of a DR site
     check_container_point(u, "old-point")
     u.s.figure("standby_boot_ms", u.command(u.two.second, "standby", "test", u.guest.name)["test"]["took_ms"])
     u.replicate("old_to_level_3")

@@ -42,5 +42,6 @@ def upgrade_dr_site(u: Upgrade) -> None:
 
 
 def run(s: Scenario) -> None:
-    Upgrade(s).run(upgrade.store_with_old_release, upgrade.upgrade_primary_site, replicate_to_old_site, upgrade.use_old_cli,
-                   upgrade.back_up_incrementally, upgrade_dr_site, upgrade.check_guest, upgrade.check_backups, upgrade.check_snapshot)
+    Upgrade(s, dr_options=("--unencrypted",)).run(
+        upgrade.store_with_old_release, upgrade.upgrade_primary_site, replicate_to_old_site, upgrade.use_old_cli,
+        upgrade.back_up_incrementally, upgrade_dr_site, upgrade.check_guest, upgrade.check_backups, upgrade.check_snapshot)

@@ -52,10 +52,10 @@ def history(host: Host) -> list[tuple[Any, ...]]:
 
 class Upgrade:
     """Commands go to one host, not through Cluster.ask(), which would repeat a failed one on the next host.
-    `dependencies`: package files that apt finds beside the new release."""
+    `dependencies`: package files that apt finds beside the new release. `dr_options`: for connecting the DR site."""
 
-    def __init__(self, s: Scenario, dependencies: tuple[str, ...] = ()) -> None:
-        self.s, self.two, self.dependencies = s, sites.Sites(s), dependencies
+    def __init__(self, s: Scenario, dependencies: tuple[str, ...] = (), dr_options: tuple[str, ...] = ()) -> None:
+        self.s, self.two, self.dependencies, self.dr_options = s, sites.Sites(s), dependencies, dr_options
         self.host = self.two.first[0]
         self.moments: dict[str, Moment] = {}
         servers.add_storage(s, s.lab.hosts)
@@ -208,7 +208,7 @@ def store_with_old_release(u: Upgrade) -> None:
     u.command(u.host, "backup", "to", SHARE)
     u.s.check(u.back_up("old backup") >= RANDOM_MIB << 20, "the first backup has not read the random data")
     moment = u.begin_moment()
-    two.follow(two.token("--address", ",".join(host.address for host in two.first)), "--unencrypted")
+    two.follow(two.token("--address", ",".join(host.address for host in two.first)), *u.dr_options)
     u.moments["old point"] = moment.end(guest, two.first_copy(guest.name)["versions"][0]["unix_ms"])
 
 
