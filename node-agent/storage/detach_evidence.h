@@ -18,7 +18,7 @@
 enum replica_detach detach_evidence_find(const char *folder, const char *states, uint32_t slot);
 /* Clears each slot whose replica is attached. */
 void detach_evidence_skip_attached(const char *states, bool slots[LIMIT_DISKS]);
-/* Removes the evidence of REPLICA_DETACH_IN_USE. If a power failure brings it back, the replica gets a needless resync. */
+/* Removes the evidence of REPLICA_DETACH_IN_USE. If a power failure undoes that, the replica counts as out of date. */
 void detach_evidence_clear(const char *folder, uint32_t slot);
 
 #endif

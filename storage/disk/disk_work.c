@@ -184,9 +184,10 @@ static int set_helper(struct step *step)
                    "if [ -e \"%s/$2\" ]; then\n"
                    "    [ \"$1\" = local-io-error ] || exit 0\n"
                    "    hold=" DRBD_HOLD_PREFIX "$2 note=\"%s/$2" DISK_ERROR_NOTE_ENDING "\"\n"
-                   "    : >\"$hold\"\n"
+                   "    true >\"$hold\"\n"
                    "    if grep -qE \"^${2#minor-}: .* ro:[^ ]*Primary.* ds:Failed/(UpToDate|DUnknown)\" /proc/drbd; then\n"
-                   "        touch \"$note\" && sync \"$note\" \"${note%%/*}\" &\n"
+                   "        touch \"$note\" && sync \"$note\" \"${note%%/*}\" ||\n"
+                   "            echo \"<3>drover: cannot store $note\" >/dev/kmsg &\n"
                    "    fi\n"
                    "    n=0\n"
                    "    while [ -e \"$hold\" ] && [ $((n += 1)) -le " HOLD_DS " ] &&\n"
@@ -631,6 +632,9 @@ static int attach(struct step *step)
         if (error != 0) {
             return error;
         }
+    }
+    if (access(note, F_OK) != 0) {
+        (void)write_text(note, "", 0600); /* the helper needs it, even if this process is killed after the attach */
     }
     error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts this resync itself */
     error = error != 0 ? error : drbd_make(&step->control, step->names.resource.text, step->names.minor);
@@ -1557,7 +1561,8 @@ static int check_expendable(const struct disk_work *work, const struct disk_work
 
 static int close_volume(const struct disk_work *work, const char *uid, struct error *err)
 {
-    struct disk_order order = {.kind = DISK_ORDER_DETACH, .uid = uid, .alone = true, .expendable = true};
+    /* Without a DRBD device its slot is unknown, and must not be another disk's. */
+    struct disk_order order = {.kind = DISK_ORDER_DETACH, .uid = uid, .slot = LIMIT_DISKS, .alone = true, .expendable = true};
     struct step step = {.work = work, .order = &order, .err = err};
     struct drbd_device device;
     fill_names(&order, &step.names);

@@ -35,17 +35,3 @@ bool replica_detach_outdates(const Drover__ClusterState *record, const Drover__D
     }
     return detach == REPLICA_DETACH_IN_USE || (vm != NULL && may_hide_writes(disk, vm, host_id));
 }
-
-bool replica_detach_outdates_vm(const Drover__ClusterState *record, uint64_t vm_id, uint64_t host_id,
-                                enum replica_detach detach, const uint32_t *slots, size_t slot_count)
-{
-    for (size_t i = 0; slot_count > 0 && i < record->n_disks; i++) {
-        const Drover__DiskRecord *disk = record->disks[i];
-        for (size_t k = 0; disk->vm_id == vm_id && k < slot_count; k++) {
-            if (disk->slot == slots[k] && replica_detach_outdates(record, disk, host_id, detach)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}

@@ -2,13 +2,12 @@
 /*
  * DRBD acknowledges writes without a replica that it has detached, and the VM's host may fail before it reports that. So the
  * replica's own host keeps evidence (node-agent/storage/detach_evidence.h). It reports the replica as out of date, and the leader
- * assigns no VM to it meanwhile. Pure.
+ * assigns no VM or restore to it meanwhile. Pure.
  */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_REPLICA_DETACH_H
 #define DROVER_CONSENSUS_STATE_STORAGE_REPLICA_DETACH_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "proto/cluster.pb-c.h"
@@ -26,8 +25,5 @@ bool replica_detach_is_unrecorded(const Drover__DiskRecord *disk, uint64_t host_
 /* The host's replica may lack acknowledged writes, and the log would accept that report. */
 bool replica_detach_outdates(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,
                              enum replica_detach detach);
-/* The same for any disk of the VM whose slot is in `slots`. */
-bool replica_detach_outdates_vm(const Drover__ClusterState *record, uint64_t vm_id, uint64_t host_id,
-                                enum replica_detach detach, const uint32_t *slots, size_t slot_count);
 
 #endif

@@ -434,7 +434,7 @@ static void disown_stuck_vmms(const struct agent_host *host)
     const Drover__VmStatus *status = NULL;
     for (size_t i = 0; host_core_vmm_at(host->core, i, &status); i++) {
         const Drover__VmRecord *vm = status != NULL ? cluster_state_vm(host->context->state, status->vm_id) : NULL;
-        if (vm != NULL && vm->late_writes == NULL && agent_disks_stuck(host->disks, vm, clock_now_ms())) {
+        if (vm != NULL && vm->late_writes == NULL && agent_disks_hang(host->disks, vm, clock_now_ms())) {
             vmm_supervisor_disown(host->supervisor, status->vm_id, status->epoch);
         }
     }

@@ -94,7 +94,7 @@ struct entry {
     /* Since when this host's storage does not answer, a VM here waits for it, or another host would be better off; 0: it is well */
     uint64_t failing_ms, stranded_ms, lost_ms, fails_ms; /* `fails_ms`: as stranded, also while the VM is migrated */
     uint64_t stuck_ms;    /* since when only a start on another host helps a VM here */
-    bool peer_sound;      /* its host is online, and has the data */
+    uint64_t peer_ms;     /* since when the peer's host is online with the data; 0: it is not */
     struct io_stall io;
     bool stalled;         /* its requests have waited below the pool for STALL_MS */
     uint64_t stalled_ms;  /* since when a VM here waits for that, and would not on another host */
@@ -590,8 +590,9 @@ size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, ui
     size_t count = 0;
     for (size_t i = 0; i < disks->entry_count && count < size; i++) {
         const struct entry *entry = &disks->entries[i];
+        bool outlives_its_end = is_since(entry->stuck_ms, now_ms, LOST_MS + YIELD_MS) && is_since(entry->peer_ms, now_ms, YIELD_MS);
         bool stranded = is_since(entry->stranded_ms, now_ms, patience_ms) ||
-                        is_since(entry->stuck_ms, now_ms, LOST_MS + YIELD_MS) || /* its VMM could not be ended */
+                        outlives_its_end ||
                         (timeout_ms != 0 && is_since(entry->stalled_ms, now_ms, timeout_ms - STALL_MS));
         const Drover__DiskRecord *disk = stranded ? disk_find(view, entry->disk_id) : NULL;
         if (disk != NULL) {
@@ -606,15 +607,20 @@ static bool is_entry_lost(const struct entry *entry, uint64_t now_ms)
     return is_long(entry->lost_ms, now_ms);
 }
 
+static bool is_entry_hanging(const struct entry *entry, uint64_t now_ms)
+{
+    return is_long(entry->stuck_ms, now_ms);
+}
+
 static bool is_entry_stuck(const struct entry *entry, uint64_t now_ms)
 {
-    return is_long(entry->stuck_ms, now_ms) && entry->peer_sound;
+    return is_entry_hanging(entry, now_ms) && entry->peer_ms != 0;
 }
 
 static bool is_entry_standing(const struct entry *entry, uint64_t now_ms)
 {
     return is_since(entry->standing_ms, now_ms, STANDING_MS) || is_since(entry->fails_ms, now_ms, LOST_MS) ||
-           entry->stalled_ms != 0;
+           entry->stalled_ms != 0 || is_entry_hanging(entry, now_ms);
 }
 
 /* Whether that holds for one of the VM's disks. */
@@ -633,6 +639,11 @@ static bool any_disk(const struct agent_disks *disks, const Drover__VmRecord *vm
 bool agent_disks_lost(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
 {
     return any_disk(disks, vm, now_ms, is_entry_lost);
+}
+
+bool agent_disks_hang(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
+{
+    return any_disk(disks, vm, now_ms, is_entry_hanging);
 }
 
 bool agent_disks_stuck(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms)
@@ -1150,6 +1161,36 @@ static struct disk_seen see(const struct disk_view *view, const Drover__DiskReco
     return seen;
 }
 
+static bool is_vm_detached(const struct agent_disks *disks, const Drover__VmSpec *spec)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    bool found = false;
+    for (size_t i = 0; i <= spec->n_disks && !found; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id);
+        found = disk != NULL && replica_detach_outdates(record, disk, disks->context->self.host_id,
+                                                        detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, disk->slot));
+    }
+    return found;
+}
+
+/* The VM waits for the report of a detach, so that does not wait for a locked or failed pool. */
+static void look_without_pool(struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk, bool settled,
+                              uint64_t now_ms)
+{
+    const struct member_context *context = disks->context;
+    const struct disk_seen nothing = {.busy = true};
+    const struct disk_view view = {.host_id = context->self.host_id,
+                                   .incarnation = context->self.incarnation,
+                                   .settled = settled,
+                                   .detach = detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, disk->slot)};
+    struct disk_plan plan;
+    since(&entry->lost_ms, disk_plan_lost(disk, &nothing, view.host_id), now_ms);
+    disk_plan_make(context->state, disk, &nothing, &view, &plan);
+    if (plan.word.detached) {
+        say(disks, entry, &plan.word, &nothing, now_ms);
+    }
+}
+
 static void look(struct agent_disks *disks, const struct part *part, struct entry *entry, const Drover__DiskRecord *disk,
                  bool settled, uint64_t now_ms)
 {
@@ -1185,7 +1226,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     since(&entry->stuck_ms, disk_plan_stuck(disk, &seen, context->self.host_id, entry->stuck_ms != 0), now_ms);
     const Drover__DiskCopy *other = disk_copy_other(disk, context->self.host_id);
     const Drover__HostRecord *peer = other != NULL ? cluster_state_host(context->state, other->host_id) : NULL;
-    entry->peer_sound = peer != NULL && peer->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_sound(disk, peer);
+    since(&entry->peer_ms, peer != NULL && peer->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_sound(disk, peer), now_ms);
     if (entry->fails_ms != 0 && now_ms < entry->fails_ms + FAILS_MS) {
         wake_at(disks, entry->fails_ms + FAILS_MS);
     }
@@ -1195,9 +1236,9 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     entry->is_filled = filling && seen.link == DISK_LINK_CONNECTED;
     entry->refusals = filling && !entry->is_filled ? entry->refusals : 0;
     start_repair(disks, entry, disk, &seen, now_ms);
-    enum replica_detach detach = entry->is_clean && seen.attached
-                                     ? REPLICA_DETACH_NONE
-                                     : detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, disk->slot);
+    bool needs_evidence = seen.attached ? !entry->is_clean : replica_detach_is_unrecorded(disk, own->host_id);
+    enum replica_detach detach =
+        needs_evidence ? detach_evidence_find(disks->folder, DETACH_EVIDENCE_STATES, disk->slot) : REPLICA_DETACH_NONE;
     entry->is_clean = seen.attached && detach == REPLICA_DETACH_NONE;
     const struct disk_view view = {
         .host_id = context->self.host_id,
@@ -1212,6 +1253,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .behind_index = entry->behind_index,
         .blocked_index = entry->blocked_index,
         .detach = detach,
+        .vm_detached = own->restarted && vm != NULL && is_vm_detached(disks, vm->spec),
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
@@ -1267,7 +1309,6 @@ static bool is_idle(const struct agent_disks *disks, bool settled, uint64_t now_
 static void look_at_part(struct agent_disks *disks, struct part *part, bool settled, uint64_t now_ms)
 {
     const Drover__ClusterState *view = cluster_state_view(disks->context->state);
-    const struct disk_seen nothing = {0};
     uint64_t own_id = disks->context->self.host_id;
     bool ready = disk_engine_ready(part->engine);
     struct disk_pool pool;
@@ -1290,7 +1331,7 @@ static void look_at_part(struct agent_disks *disks, struct part *part, bool sett
         if (ready) {
             look(disks, part, entry, disk, settled, now_ms);
         } else {
-            since(&entry->lost_ms, disk_plan_lost(disk, &nothing, own_id), now_ms);
+            look_without_pool(disks, entry, disk, settled, now_ms);
         }
     }
 }
@@ -1463,12 +1504,22 @@ static void report_detached(struct agent_disks *disks, Drover__LeaseRequest *req
     const Drover__ClusterState *record = cluster_state_view(context->state);
     const Drover__HostRecord *self = cluster_state_host(context->state, context->self.host_id);
     bool slots[LIMIT_DISKS];
-    memset(slots, self == NULL || strcmp(self->incarnation, context->self.incarnation) != 0, sizeof(slots));
+    bool is_current_log = self != NULL && strcmp(self->incarnation, context->self.incarnation) == 0;
+    memset(slots, !is_current_log, sizeof(slots));
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        slots[disk->slot] |= disk->vm_id != 0 && disk_copy(disk, context->self.host_id) != NULL;
+        slots[disk->slot] |= disk->bin_id == 0 && replica_detach_is_unrecorded(disk, context->self.host_id);
     }
-    detach_evidence_skip_attached(DETACH_EVIDENCE_STATES, slots);
+    if (is_current_log) {
+        detach_evidence_skip_attached(DETACH_EVIDENCE_STATES, slots);
+    }
+    for (size_t i = 0; i < record->n_disks; i++) { /* the note of an error outlasts an attach */
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (disk->bin_id == 0 && replica_detach_is_unrecorded(disk, context->self.host_id)) {
+            const struct entry *entry = entry_find(disks, disk->disk_id);
+            slots[disk->slot] |= entry == NULL || !entry->is_clean;
+        }
+    }
     request->detached_unordered_slots = disks->unordered_slots;
     request->detached_in_use_slots = disks->in_use_slots;
     for (uint32_t slot = 0; slot < LIMIT_DISKS; slot++) {

@@ -34,7 +34,9 @@ bool agent_disks_want_lease(const struct agent_disks *disks);
 size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, uint64_t *ret_vm_ids, size_t size);
 /* For long now this host's storage has had no use of one of the VM's disks, and another host would. */
 bool agent_disks_lost(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms);
-/* disk_plan_stuck() has held for long, and the peer's host can serve the disk. */
+/* disk_plan_stuck() has held for long. */
+bool agent_disks_hang(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms);
+/* The same, and the peer's host can serve the disk. */
 bool agent_disks_stuck(const struct agent_disks *disks, const Drover__VmRecord *vm, uint64_t now_ms);
 /*
  * Gives devices to this host's pool, or takes one out (disk_engine.h). What was on a missing one is given up with that, which needs

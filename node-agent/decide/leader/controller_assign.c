@@ -10,7 +10,6 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/replica_detach.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/leader/controller_private.h"
 #include "node-agent/decide/leader/controller_restart.h"
@@ -250,17 +249,16 @@ static bool gives_up(struct controller *controller, const struct cluster_state *
     return proposal_id != 0;
 }
 
-/* The host is about to report a replica of the VM as out of date. An assignment would outdate the other one instead. */
-static bool has_stale_replica(const struct controller *controller, const struct cluster_state *state, uint64_t vm_id,
-                              uint64_t host_id)
+static bool has_stale_replica(const struct controller *controller, const Drover__ClusterState *record,
+                              const Drover__VmSpec *spec, uint64_t host_id)
 {
-    const Drover__ClusterState *record = cluster_state_view(state);
-    const struct controller_host *host = controller_host_find(controller, host_id);
-    const Drover__LeaseRequest *report = host != NULL ? host->report : NULL;
-    return report != NULL && (replica_detach_outdates_vm(record, vm_id, host_id, REPLICA_DETACH_UNORDERED,
-                                                         report->detached_unordered_slots, report->n_detached_unordered_slots) ||
-                              replica_detach_outdates_vm(record, vm_id, host_id, REPLICA_DETACH_IN_USE,
-                                                         report->detached_in_use_slots, report->n_detached_in_use_slots));
+    for (size_t i = 0; i <= spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id);
+        if (disk != NULL && controller_replica_is_stale(controller, record, disk, host_id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Gives a VM without a host the one of the plan (0: none); returns ms until it wants another look. */
@@ -268,7 +266,7 @@ static uint32_t place(struct controller *controller, const struct cluster_state 
                       const Drover__VmRecord *vm, uint64_t host_id, uint64_t now_ms)
 {
     struct placement_choice choice;
-    if (has_stale_replica(controller, state, vm->vm_id, host_id)) {
+    if (has_stale_replica(controller, cluster_state_view(state), vm->spec, host_id)) {
         return controller->timing.confirm_retry_ms;
     }
     bool fits = controller_plan_confirm(controller, state, vm, host_id, now_ms, &choice);

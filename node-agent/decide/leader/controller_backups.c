@@ -48,7 +48,8 @@ static uint64_t choose(const struct controller *controller, const Drover__Cluste
     for (size_t i = 0, count = disk_usable_hosts(record, disk, host_ids); i < count; i++) {
         uint64_t host_id = host_ids[i];
         unsigned fills = controller_host_usable(controller, host_id, now_ms) ? fills_on(record, host_id) : UINT32_MAX;
-        if (fills < least && (beside_id == 0 || beside_id == host_id)) {
+        if (fills < least && (beside_id == 0 || beside_id == host_id) &&
+            !controller_replica_is_stale(controller, record, disk, host_id)) {
             least = fills;
             chosen_id = host_id;
         }

@@ -221,6 +221,10 @@ void controller_stall_cause(const struct controller_host *host, char *ret_text, 
 /* NULL: this leader knows nothing of the host. */
 const struct controller_host *controller_host_find(const struct controller *controller, uint64_t host_id);
 
+/* controller_report.c. The host is about to report its replica as out of date. A VM or task there would outdate the other one. */
+bool controller_replica_is_stale(const struct controller *controller, const Drover__ClusterState *record,
+                                 const Drover__DiskRecord *disk, uint64_t host_id);
+
 /* controller_power.c: asks fence agents. Returns ms until it wants to look again. */
 uint32_t controller_power_look(struct controller *controller, const struct cluster_state *state,
                                const Drover__HostRecord *record, struct controller_host *host, uint64_t now_ms);

@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "consensus/state/storage/replica_detach.h"
 #include "node-agent/decide/leader/controller_private.h"
 
 /* Mostly where it is in the next report, too: at `guess`. */
@@ -115,6 +116,29 @@ void controller_report(struct controller *controller, struct controller_host *ho
         drover__lease_request__free_unpacked(host->report, NULL);
     }
     host->report = report;
+}
+
+static bool has_slot(const uint32_t *slots, size_t count, uint32_t slot)
+{
+    bool found = false;
+    for (size_t i = 0; i < count && !found; i++) {
+        found = slots[i] == slot;
+    }
+    return found;
+}
+
+bool controller_replica_is_stale(const struct controller *controller, const Drover__ClusterState *record,
+                                 const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const struct controller_host *host = controller_host_find(controller, host_id);
+    const Drover__LeaseRequest *report = host != NULL ? host->report : NULL;
+    enum replica_detach detach = REPLICA_DETACH_NONE;
+    if (report != NULL && has_slot(report->detached_in_use_slots, report->n_detached_in_use_slots, disk->slot)) {
+        detach = REPLICA_DETACH_IN_USE;
+    } else if (report != NULL && has_slot(report->detached_unordered_slots, report->n_detached_unordered_slots, disk->slot)) {
+        detach = REPLICA_DETACH_UNORDERED;
+    }
+    return replica_detach_outdates(record, disk, host_id, detach);
 }
 
 /* Of two VMMs of one VM, the one that a person means: that which has the guest, then the

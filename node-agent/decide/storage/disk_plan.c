@@ -250,18 +250,18 @@ static bool leave_given_up(struct look *look)
     return look->plan->order.alone && order(look, DISK_ORDER_DEMOTE);
 }
 
-/* See replica_detach.h. It precedes the attach, which may erase the evidence. A primary's device has report_recovery(). */
+/* See replica_detach.h. It precedes the attach, which may erase the evidence. A running VM's host has report_recovery(). */
 static bool report_detach(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
     bool connected = seen->link == DISK_LINK_CONNECTED;
     bool resynced = connected && seen->own == DISK_DATA_WHOLE && seen->other == DISK_DATA_WHOLE;
-    if (look->view->detach == REPLICA_DETACH_IN_USE && seen->attached &&
-        (resynced || !replica_detach_is_unrecorded(look->disk, look->own->host_id))) {
+    bool recorded = look->view->settled && !replica_detach_is_unrecorded(look->disk, look->own->host_id);
+    if (look->view->detach == REPLICA_DETACH_IN_USE && seen->attached && (resynced || recorded)) {
         look->plan->clear_detach = true;
         return false;
     }
-    if (seen->leads || (connected && seen->other != DISK_DATA_WHOLE) ||
+    if ((seen->leads && look->owner_id == look->own->host_id) || (connected && seen->other != DISK_DATA_WHOLE) ||
         !replica_detach_outdates(cluster_state_view(look->state), look->disk, look->own->host_id, look->view->detach)) {
         return false;
     }
@@ -496,10 +496,28 @@ static bool is_vm_consistent(struct look *look)
     return true;
 }
 
+/* The VM must leave this host because of one of its disks, so the peer's replicas of the others must stay in sync. */
+static bool vm_needs_peer(const struct look *look)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(look->state, look->disk->vm_id);
+    bool needs = look->view->vm_detached;
+    for (size_t i = 0; vm != NULL && i <= vm->spec->n_disks; i++) {
+        uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
+        const Drover__DiskRecord *disk = disk_find(cluster_state_view(look->state), disk_id);
+        const Drover__DiskCopy *own = disk != NULL ? disk_copy(disk, look->own->host_id) : NULL;
+        needs |= own != NULL && own->given_up;
+    }
+    return needs;
+}
+
 /* Who has the VM says which one counts; else the one that lacks nothing. */
 static bool settle_restart(struct look *look)
 {
     if (!is_doubtful(look)) {
+        return false;
+    }
+    if (cluster_state_view(look->state)->level >= REPLICA_DETACH_LEVEL &&
+        (look->view->detach == REPLICA_DETACH_IN_USE || (!look->other->restarted && vm_needs_peer(look)))) {
         return false;
     }
     bool decides = look->owner_id == look->own->host_id ||

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A write meets a bad sector, and all hosts lose power before any droverd can report that. It happens on the VM's host, then on the peer.
 
-The stale replica never serves the VM, even if its host returns alone."""
+The stale replica does not serve the VM, even if its host returns alone. If only the VM's host reboots, all its disks go to the peer."""
 from __future__ import annotations
 
 import importlib
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from lab import own_disks
 
@@ -24,8 +24,8 @@ dmsetup resume {name}
 """
 
 
-def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str) -> str:
-    """Returns the checksum of the acknowledged write. All hosts are off afterwards."""
+def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: list[Host]) -> str:
+    """Returns the checksum of the acknowledged write. The hosts in `cut` are off afterwards."""
     owner, at = guest.host, cuts.PLACE_MIB * 2048
     s.say(f"a write on {owner.name} meets a bad sector on {victim.name}")
     checksum = owner.run("head -c 1M /dev/urandom | tee /run/new | md5sum").out
@@ -34,19 +34,39 @@ def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str) -> str:
         host.run("pkill -STOP -x droverd")
     owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
     victim.run("grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd && sleep 1")
-    for host in s.lab.hosts:
+    for host in cut:
         host.power_cut()
+    for host in s.lab.hosts:
+        if host not in cut:
+            host.run("pkill -CONT -x droverd")
     return checksum
 
 
+def reboot_owner(s: Scenario, guest: Guest, disk: dict[str, Any]) -> None:
+    owner = guest.host
+    peer = own_disks.peer_of(s, disk, owner)
+    s.cluster.prefer(peer)
+    after = s.cluster.last_event()
+    checksum = write_unreported(s, guest, owner, disk["uid"], [owner])
+    owner.power_on()
+    owner.wait_ready()
+    cuts.check_return(s, guest, disk["uid"], 1, checksum)
+    events = s.cluster.events(after)
+    s.say("\n".join(event["text"] for event in events))
+    s.check(not any(event["kind"] == "disk.behind" and event["node"] == peer.name for event in events), "a whole replica was outdated")
+
+
 def run(s: Scenario) -> None:
-    guest = own_disks.create_vm(s)
+    guest = own_disks.create_vm(s, options=("--disk", "64M"))
     disk = own_disks.wait_copies(s, guest, 90)
+    second = s.cluster.vm(guest.name)["spec"]["disks"][1]["disk"]
+    reboot_owner(s, guest, disk)
     for is_peer in (False, True):
+        own_disks.wait(s, second, "the second disk is not in sync", lambda found: found["state"] == "ready")
         owner = guest.host
         peer = own_disks.peer_of(s, disk, owner)
         stale, whole = (peer, owner) if is_peer else (owner, peer)
-        checksum = write_unreported(s, guest, stale, disk["uid"])
+        checksum = write_unreported(s, guest, stale, disk["uid"], s.lab.hosts)
         first = [host for host in s.lab.hosts if host is not whole]
         for host in first:
             host.power_on()

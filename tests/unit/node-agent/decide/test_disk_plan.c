@@ -722,6 +722,36 @@ static void test_the_evidence_of_an_error_stays_until_the_log_or_a_resync_has_re
     assert_false(plan_detached(world, 1, &seen, REPLICA_DETACH_IN_USE).clear_detach);
 }
 
+static void test_a_migration_s_target_reports_its_error_before_it_is_demoted(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true, .attached = true, .primary = true, .leads = true, .suspended = true};
+    run_web(world);
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    assert_reports_detach(plan_detached(world, 2, &seen, REPLICA_DETACH_IN_USE), 2);
+}
+
+static void test_a_vm_that_needs_its_peer_for_one_disk_keeps_it_for_the_others(void **state)
+{
+    static const char *const disks[] = {"web", "log"};
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true, .attached = true, .own = DISK_DATA_WHOLE, .size_bytes = 40 * GIB};
+    disk_world_hosts(world, 3);
+    assert_done(disk_world_storage(world, 3, 0, ""));
+    assert_int_equal(disk_world_whole(world, "web"), WEB);
+    uint64_t log_id = disk_world_whole(world, "log");
+    assert_done(disk_world_vm(world, "web", disks, (uint64_t[]){0, 0}, 2));
+    assert_done(world_assign(world, 1, 1));
+    assert_done(world_started(world, 1, 1, 1));
+    assert_done(world_host_up(world, 1, "boot8", "run8"));
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_BEHIND);
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.vm_detached = true}).word.kind, DISK_WORD_NONE);
+    assert_done(disk_world_detached(world, log_id, 1));
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_NONE);
+    assert_done(world_stopped(world, 1, 1, 1, false));
+    assert_done(world_assign(world, 1, 2));
+}
+
 /* Host 1 after a read error, which the log knows of. */
 static struct disk_seen detach_under_vm(struct world *world)
 {
@@ -1008,6 +1038,8 @@ int main(void)
         STATE_TEST(test_a_peer_that_is_ready_at_once_holds_up_no_write_and_no_start),
         STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
         STATE_TEST(test_a_detached_peer_reports_itself_before_it_is_attached_again),
+        STATE_TEST(test_a_migration_s_target_reports_its_error_before_it_is_demoted),
+        STATE_TEST(test_a_vm_that_needs_its_peer_for_one_disk_keeps_it_for_the_others),
         STATE_TEST(test_a_detach_after_a_clean_stop_outdates_nothing),
         STATE_TEST(test_an_error_under_a_writer_is_reported_after_both_hosts_have_rebooted),
         STATE_TEST(test_the_evidence_of_an_error_stays_until_the_log_or_a_resync_has_replaced_it),
