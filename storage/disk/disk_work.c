@@ -27,6 +27,7 @@
 #include "base/clock.h"
 #include "base/device_map.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/replica/device_sever.h"
 #include "base/replica/replicated_device.h"
 #include "base/write_through.h"

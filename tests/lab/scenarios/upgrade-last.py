@@ -7,7 +7,7 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
-from lab import containers, image, old_release, own_disks, scenario, servers
+from lab import containers, cryptsetup, image, old_release, own_disks, scenario, servers
 from lab.installation import newer, old_ansible, upgrade
 from lab.installation.upgrade import SNAPSHOT, Moment, Upgrade
 
@@ -137,6 +137,7 @@ def check_container(u: Upgrade) -> None:
 
 def run(s: scenario.Scenario) -> None:
     servers.at_once(lambda host: host.run(f"dpkg --purge {NEW_DEPENDENCY}", timeout=180), s.lab.hosts)
+    cryptsetup.bring(s.lab.hosts[-1])  # stock hosts lack the recommended packages
     Upgrade(s, (newer.download(NEW_DEPENDENCY),)).run(
         add_guests, create_with_ansible, upgrade.store_with_old_release, store_container, upgrade.read_with_old_cli,
         upgrade_dr_site, upgrade_primary_site, use_old_ansible, check_second_vm, upgrade.use_old_cli, store_with_new_release,

@@ -195,6 +195,17 @@ static void test_disks_of_one_vm_are_filled_on_one_host(void **state)
     assert_int_equal(view(f)->disks[0]->task->host_id, view(f)->disks[1]->task->host_id);
 }
 
+static void test_no_restore_starts_on_a_detached_replica(void **state)
+{
+    struct leader_fixture *f = *state;
+    uint32_t slot = 0;
+    f->detached_slot[1] = f->detached_slot[2] = f->detached_slot[3] = &slot;
+    begin_restores(f, 1);
+    assert_int_equal(view(f)->disks[0]->slot, slot);
+    assert_null(view(f)->disks[0]->task);
+    assert_int_equal(count_tasks(f), DISKS - 1);
+}
+
 static void test_disks_that_can_be_used_make_room_for_the_next(void **state)
 {
     struct leader_fixture *f = *state;
@@ -216,6 +227,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_disks_of_one_vm_are_filled_on_one_host, leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_no_restore_starts_on_a_detached_replica, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_disks_that_can_be_used_make_room_for_the_next, leader_setup,
                                         leader_teardown),
     };
