@@ -431,11 +431,11 @@ static bool op_disks_stuck(void *owner, const Drover__VmRecord *vm)
 /* Its requests fail once the log shows that the VM has left. They reach no replica that counts. */
 static void disown_stuck_vmms(const struct agent_host *host)
 {
-    const Drover__VmStatus *status = NULL;
-    for (size_t i = 0; host_core_vmm_at(host->core, i, &status); i++) {
-        const Drover__VmRecord *vm = status != NULL ? cluster_state_vm(host->context->state, status->vm_id) : NULL;
-        if (vm != NULL && vm->late_writes == NULL && agent_disks_hang(host->disks, vm, clock_now_ms())) {
-            vmm_supervisor_disown(host->supervisor, status->vm_id, status->epoch);
+    const struct cluster_vms *vms = cluster_state_host_vms(host->context->state, host->context->self.host_id);
+    for (size_t i = 0; host->supervisor != NULL && i < vms->count; i++) {
+        const Drover__VmRecord *vm = vms->at[i];
+        if (vm->late_writes == NULL && agent_disks_hang(host->disks, vm, clock_now_ms())) {
+            vmm_supervisor_disown(host->supervisor, vm->vm_id, vm->epoch);
         }
     }
 }
