@@ -144,7 +144,8 @@ static bool is_suspended(const struct disk *disk)
 static bool hangs(const struct disk *disk)
 {
     enum disk_order_kind kind = disk->order.kind;
-    return disk->job != NULL && is_suspended(disk) &&
+    bool waits = is_suspended(disk) || (kind == DISK_ORDER_FLUSH && disk->state.suspended); /* also without any data */
+    return disk->job != NULL && waits &&
            (kind == DISK_ORDER_FLUSH || (kind == DISK_ORDER_DEMOTE && !disk->order.alone) ||
             kind == DISK_ORDER_COMPARE || kind == DISK_ORDER_GROW ||
             (kind == DISK_ORDER_RESUME && uv_now(disk->engine->loop) >= disk->job_ms + RESUME_MS));

@@ -461,6 +461,8 @@ void vmm_adopt(struct vmm *vmm, bool alive)
         }
         if (alive) {
             vmm->pidfd = vmm_process_adopt(record->pid, record->start_ticks);
+            /* It has been killed, and its threads may hold the lock while they hang in I/O. */
+            alive = vmm->pidfd != -ESRCH || record->start_ticks == 0;
             vmm->pidfd = vmm->pidfd < 0 ? -1 : vmm->pidfd;
         }
         drover__vmm_record__free_unpacked(record, NULL);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -364,6 +365,27 @@ static void test_vmm_that_died_unwatched_is_gone_before_the_scan_is_done(void **
     assert_folder(f, false);
 }
 
+static void test_killed_vmm_that_keeps_its_lock_can_be_disowned_during_the_scan(void **state)
+{
+    struct fixture *f = *state;
+    char path[128];
+    start(f, "web", false);
+    run_until(f, &f->seen.status_count, 1);
+    int pid = f->seen.pid;
+    let_go(f);
+    assert_int_equal(kill(pid, SIGKILL), 0);
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    (void)snprintf(path, sizeof(path), "%s/vms/7.3/lock", f->run);
+    int lock = open(path, O_RDWR | O_CLOEXEC);
+    assert_int_equal(fcntl(lock, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}), 0);
+    supervise_with(f, program());
+    assert_folder(f, true);
+    vmm_supervisor_disown(f->supervisor, 7, 3);
+    run_until(f, &f->seen.scan_count, 1);
+    assert_int_equal(f->seen.gone_count, 1);
+    assert_int_equal(close(lock), 0);
+}
+
 static void test_vmm_without_a_readable_record_is_found_by_its_lock(void **state)
 {
     struct fixture *f = *state;
@@ -565,6 +587,7 @@ int main(void)
         CASE(test_killed_vmm_is_gone),
         CASE(test_next_droverd_finds_the_vmm_unharmed),
         CASE(test_vmm_of_before_an_update_is_told_as_outdated),
+        CASE(test_killed_vmm_that_keeps_its_lock_can_be_disowned_during_the_scan),
         CASE(test_vmm_that_died_unwatched_is_gone_before_the_scan_is_done),
         CASE(test_vmm_without_a_readable_record_is_found_by_its_lock),
         CASE(test_incoming_vmm_tells_where_it_waits),
