@@ -65,9 +65,9 @@ struct disk_order {
     bool checksums;   /* CONNECT, with `discard`: blocks that are equal on both sides are not rewritten */
     bool full_resync; /* DISCONNECT: a wrong peer may have cleared the bitmap, so the next resync ignores it */
     bool alone;
-    bool expendable;       /* the local replica is out of date, so its pending writes may fail */
-    bool half_filled;      /* PROMOTE, with `alone`: even if the replica is inconsistent */
-    const char *made_from; /* MAKE: the snapshot to clone, as "UID-PLACE"; "": none */
+    bool expendable;                    /* the local replica is out of date, so its pending writes may fail */
+    bool half_filled;                   /* PROMOTE, with `alone`: even if the replica is inconsistent */
+    const char *made_from;              /* MAKE: the snapshot to clone, as "UID-PLACE"; "": none */
     uint64_t compare_index, from_bytes; /* COMPARE; the index identifies the verification */
     bool only_used;                     /* COMPARE: skips space that this replica has not allocated */
 };

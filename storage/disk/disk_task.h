@@ -20,7 +20,7 @@
 #define DISK_ATTACH_NOTE "minor-"
 /* After that name: DRBD's helper has seen an I/O error detach the replica while the disk was open for writing. */
 #define DISK_ERROR_NOTE_ENDING ".failed"
-#define DISK_PORT_FIRST   17000u
+#define DISK_PORT_FIRST        17000u
 /* The file in the state directory with the seconds that the last activation of the pool took. */
 #define DISK_POOL_OPENED "opened"
 

@@ -9,7 +9,8 @@
 #include "base/file.h"
 #include "node-agent/storage/detach_evidence.h"
 
-#define DEVICE(states) "version: 8.4.11\n\n10003: cs:Connected ro:Secondary/Primary ds:" states " C r-----\n    ns:0 oos:0\n"
+#define DEVICE(states)                                                                                                 \
+    "version: 8.4.11\n\n10003: cs:Connected ro:Secondary/Primary ds:" states " C r-----\n    ns:0 oos:0\n"
 
 static void put(const char *path, const char *text)
 {
