@@ -15,6 +15,8 @@
 #include "base/check.h"
 #include "base/netlink.h"
 
+#define LOAD_ATTEMPTS 100U
+
 int ebpf_call(enum bpf_cmd command, union bpf_attr *attr)
 {
     int rv = (int)syscall(SYS_bpf, command, attr, sizeof(*attr));
@@ -49,7 +51,11 @@ int ebpf_load(enum bpf_prog_type type, const struct bpf_insn *program, size_t co
                            .insn_cnt = (uint32_t)count,
                            .license = (uintptr_t)"Apache-2.0"};
     (void)snprintf(attr.prog_name, sizeof(attr.prog_name), "%s", name);
-    return ebpf_call(BPF_PROG_LOAD, &attr);
+    int rv = -EAGAIN; /* the verifier gives up with this when a signal is pending, despite SA_RESTART */
+    for (unsigned attempt = 0; rv == -EAGAIN && attempt < LOAD_ATTEMPTS; attempt++) {
+        rv = ebpf_call(BPF_PROG_LOAD, &attr);
+    }
+    return rv;
 }
 
 /* Adds the clsact qdisc, to which programs are attached. It stays on the device. */

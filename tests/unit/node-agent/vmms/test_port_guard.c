@@ -11,11 +11,13 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -424,6 +426,37 @@ static void test_largest_cluster_fits(void **state)
     assert_true(opens_four("10.0.1.62", 7060, 0));
 }
 
+static volatile sig_atomic_t signals_seen;
+
+static void count_signal(int number)
+{
+    (void)number;
+    signals_seen++;
+}
+
+/* droverd gets a SIGCHLD whenever a command ends. Debian 13's kernel aborts a load for that; newer ones may not. */
+static void test_signal_does_not_fail_the_load(void **state)
+{
+    const struct sigaction action = {.sa_handler = count_signal, .sa_flags = SA_RESTART};
+    struct port_rules rules = {0};
+    struct sigaction old;
+    (void)state;
+    for (unsigned i = 0; i < PORT_RULES_MAX; i++) {
+        port_rules_add(&rules, "fd00::1", 7000 + 2 * i, 7000 + 2 * i);
+    }
+    assert_int_equal(sigaction(SIGALRM, &action, &old), 0);
+    for (sig_atomic_t round = 0; round < 5; round++) {
+        const struct itimerval once = {.it_value.tv_usec = 1000L << round};
+        assert_int_equal(setitimer(ITIMER_REAL, &once, NULL), 0);
+        while (signals_seen == round) {
+            int fd = port_guard_load(&rules);
+            assert_true(fd >= 0);
+            (void)close(fd);
+        }
+    }
+    assert_int_equal(sigaction(SIGALRM, &old, NULL), 0);
+}
+
 #define CASE(name) cmocka_unit_test_setup(name, setup)
 
 static bool have_taps(void)
@@ -465,6 +498,7 @@ int main(void)
         CASE(test_new_rules_take_the_place_of_the_old),
         CASE(test_both_programs_judge),
         CASE(test_largest_cluster_fits),
+        CASE(test_signal_does_not_fail_the_load),
     };
     if (access("/dev/net/tun", R_OK | W_OK) != 0 || unshare(CLONE_NEWNET) != 0) {
         (void)printf("skipped: needs root and /dev/net/tun\n");
