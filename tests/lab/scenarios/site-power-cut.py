@@ -37,7 +37,12 @@ def run(s: scenario.Scenario) -> None:
     s.figure("power_on_to_answers_s", time.monotonic() - began)
     started = [event["vm"] for event in s.cluster.events(after) if event["kind"] == "vm.started"]
     s.check(started == ["first", "second"], f"they started in this order: {started}")
-    quorum = [event["kind"] for event in s.cluster.events(after) if event["kind"].startswith("quorum.")]
+    end = time.monotonic() + 3 * s.lease_s  # a host that was reset reports the outage two leases after the election
+    while True:
+        quorum = [event["kind"] for event in s.cluster.events(after) if event["kind"].startswith("quorum.")]
+        if quorum or time.monotonic() >= end:
+            break
+        time.sleep(1)
     s.check(quorum == ["quorum.lost", "quorum.restored"], f"the outage is recorded as {quorum}")
 
 
