@@ -9,6 +9,7 @@
 #include <net/if.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -16,11 +17,25 @@
 #include "base/netlink.h"
 
 #define LOAD_ATTEMPTS 100U
+/* The first filter with a verdict ends the chain, and a port mirror or a policer has one. */
+#define FIRST_PRIORITY 1U
 
 int ebpf_call(enum bpf_cmd command, union bpf_attr *attr)
 {
     int rv = (int)syscall(SYS_bpf, command, attr, sizeof(*attr));
     return rv < 0 ? -errno : rv;
+}
+
+int ebpf_map_create(enum bpf_map_type type, uint32_t key_size, uint32_t value_size, uint32_t entries, uint32_t flags)
+{
+    union bpf_attr attr;
+    memset(&attr, 0, sizeof(attr));
+    attr.map_type = type;
+    attr.key_size = key_size;
+    attr.value_size = value_size;
+    attr.max_entries = entries;
+    attr.map_flags = flags;
+    return ebpf_call(BPF_MAP_CREATE, &attr);
 }
 
 size_t ebpf_link(struct bpf_insn *program, size_t count)
@@ -46,10 +61,12 @@ size_t ebpf_link(struct bpf_insn *program, size_t count)
 
 int ebpf_load(enum bpf_prog_type type, const struct bpf_insn *program, size_t count, const char *name)
 {
-    union bpf_attr attr = {.prog_type = type,
-                           .insns = (uintptr_t)program,
-                           .insn_cnt = (uint32_t)count,
-                           .license = (uintptr_t)"Apache-2.0"};
+    union bpf_attr attr;
+    memset(&attr, 0, sizeof(attr));
+    attr.prog_type = type;
+    attr.insns = (uintptr_t)program;
+    attr.insn_cnt = (uint32_t)count;
+    attr.license = (uintptr_t)"Apache-2.0";
     (void)snprintf(attr.prog_name, sizeof(attr.prog_name), "%s", name);
     int rv = -EAGAIN; /* the verifier gives up with this when a signal is pending, despite SA_RESTART */
     for (unsigned attempt = 0; rv == -EAGAIN && attempt < LOAD_ATTEMPTS; attempt++) {
@@ -78,13 +95,8 @@ static struct tcmsg filter_of(const char *device, unsigned priority, uint32_t ha
                           .tcm_info = TC_H_MAKE(priority << 16, (uint32_t)__builtin_bswap16(ETH_P_ALL))};
 }
 
-int ebpf_ingress_put(const char *device, unsigned priority, int program_fd, const char *name)
+static int filter_put(struct tcmsg filter, int program_fd, const char *name)
 {
-    int rv = hook_make(device);
-    if (rv != 0) {
-        return rv;
-    }
-    const struct tcmsg filter = filter_of(device, priority, 1);
     struct netlink_request request;
     netlink_request_init(&request, RTM_NEWTFILTER, NLM_F_CREATE, &filter, sizeof(filter));
     netlink_put_string(&request, TCA_KIND, "bpf");
@@ -96,10 +108,30 @@ int ebpf_ingress_put(const char *device, unsigned priority, int program_fd, cons
     return netlink_route_call(&request);
 }
 
-int ebpf_ingress_remove(const char *device, unsigned priority)
+static void filter_remove(struct tcmsg filter)
 {
-    const struct tcmsg filter = filter_of(device, priority, 0);
     struct netlink_request request;
     netlink_request_init(&request, RTM_DELTFILTER, 0, &filter, sizeof(filter));
-    return netlink_route_call(&request);
+    netlink_put_string(&request, TCA_KIND, "bpf");
+    (void)netlink_route_call(&request); /* usually there is none */
+}
+
+/* Releases before 0.3.0 use the ID as the priority. So does this one if another kind of filter has the first. */
+int ebpf_ingress_put(const char *device, unsigned id, int program_fd, const char *name)
+{
+    int rv = hook_make(device);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = filter_put(filter_of(device, FIRST_PRIORITY, id), program_fd, name);
+    if (rv == 0) {
+        filter_remove(filter_of(device, id, 0));
+    }
+    return rv == -EINVAL ? filter_put(filter_of(device, id, 1), program_fd, name) : rv;
+}
+
+void ebpf_ingress_remove(const char *device, unsigned id)
+{
+    filter_remove(filter_of(device, FIRST_PRIORITY, id));
+    filter_remove(filter_of(device, id, 0));
 }

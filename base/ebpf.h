@@ -5,6 +5,7 @@
 
 #include <linux/bpf.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, R10 };
 
@@ -34,8 +35,10 @@ enum { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, R10 };
     INSN(BPF_LD | BPF_DW | BPF_IMM, R1, BPF_PSEUDO_MAP_FD, 0, map_fd), INSN(0, 0, 0, 0, 0), ALUX(BPF_MOV, R2, R10),    \
         ALU(BPF_ADD, R2, stack), CALL(map_lookup_elem), JUMP(BPF_JEQ, R0, 0, label)
 
-/* Returns the command's result, or -errno. */
+/* Returns the command's result, or -errno. Unused bytes of `attr` must be zero, which an initializer does not ensure. */
 int ebpf_call(enum bpf_cmd command, union bpf_attr *attr);
+/* Returns a descriptor, or -errno. */
+int ebpf_map_create(enum bpf_map_type type, uint32_t key_size, uint32_t value_size, uint32_t entries, uint32_t flags);
 /* Replaces the labels by distances, and returns the remaining number of instructions. */
 size_t ebpf_link(struct bpf_insn *program, size_t count);
 /* Returns a descriptor, or -errno. `name` has at most 15 characters. */
@@ -43,10 +46,11 @@ int ebpf_load(enum bpf_prog_type type, const struct bpf_insn *program, size_t co
 
 /*
  * Attaches a BPF_PROG_TYPE_SCHED_CLS to what comes in by a device, until that is deleted. It replaces the program of
- * the same priority without a gap. The lowest priority runs first, and TC_ACT_UNSPEC leaves a frame to the next.
+ * the same ID (2 to 65535) without a gap. These programs run in any order, ahead of filters that others add without
+ * a priority. TC_ACT_UNSPEC leaves a frame to the next.
  */
-int ebpf_ingress_put(const char *device, unsigned priority, int program_fd, const char *name);
-/* A negative errno also where there is none. */
-int ebpf_ingress_remove(const char *device, unsigned priority);
+int ebpf_ingress_put(const char *device, unsigned id, int program_fd, const char *name);
+/* Does nothing where there is none. */
+void ebpf_ingress_remove(const char *device, unsigned id);
 
 #endif

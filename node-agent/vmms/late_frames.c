@@ -194,11 +194,7 @@ static int uplink_listen(struct rescue *rescue, const char *uplink, int filter_f
 static int set_up(struct rescue *rescue)
 {
     char path[PATH_SIZE];
-    union bpf_attr map = {.map_type = BPF_MAP_TYPE_HASH,
-                          .key_size = sizeof(struct address),
-                          .value_size = sizeof(uint32_t),
-                          .max_entries = ADDRESSES_MAX};
-    rescue->map_fd = ebpf_call(BPF_MAP_CREATE, &map);
+    rescue->map_fd = ebpf_map_create(BPF_MAP_TYPE_HASH, sizeof(struct address), sizeof(uint32_t), ADDRESSES_MAX, 0);
     CLEANUP(cleanup_fd) int filter_fd = rescue->map_fd < 0 ? rescue->map_fd : filter_load(rescue->map_fd);
     if (filter_fd < 0) {
         return filter_fd;

@@ -19,7 +19,7 @@
 #include "base/check.h"
 #include "base/ebpf.h"
 
-#define PRIORITY    0xd206u /* behind the gate of drover-vmm, which has 0xd205 */
+#define FILTER_ID   0xd206u /* the gate of drover-vmm has 0xd205 */
 #define TAGS_MAX    4u
 #define HEADERS_MAX 8u
 
@@ -352,10 +352,10 @@ int port_guard_load(const struct port_rules *rules)
 
 int port_guard_put(const char *tap, int program_fd)
 {
-    return ebpf_ingress_put(tap, PRIORITY, program_fd, "drover-ports");
+    return ebpf_ingress_put(tap, FILTER_ID, program_fd, "drover-ports");
 }
 
 void port_guard_remove(const char *tap)
 {
-    (void)ebpf_ingress_remove(tap, PRIORITY);
+    ebpf_ingress_remove(tap, FILTER_ID);
 }

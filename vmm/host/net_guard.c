@@ -24,7 +24,7 @@
 #include "vmm/host/net_samples.h"
 
 #define PAGE_BYTES   4096
-#define PRIORITY     0xd205u /* of our filter on the tap: how it is found again */
+#define FILTER_ID    0xd205u /* of our filter on the tap: how it is found again */
 #define NAME_SIZE    16
 /* 00:00:5e:00:01 and :02 as they stand in a frame, see net_filter.c. */
 #define VIRTUAL_ROUTER   0x005e0000
@@ -129,13 +129,7 @@ enum { SCRATCH = -8, SOURCE = -16 };
 
 static int map_create(void)
 {
-    union bpf_attr attr = {.map_type = BPF_MAP_TYPE_ARRAY,
-                           .key_size = sizeof(uint32_t),
-                           .value_size = sizeof(struct frame_gate),
-                           .max_entries = 1,
-                           .map_flags = BPF_F_MMAPABLE};
-
-    return ebpf_call(BPF_MAP_CREATE, &attr);
+    return ebpf_map_create(BPF_MAP_TYPE_ARRAY, sizeof(uint32_t), sizeof(struct frame_gate), 1, BPF_F_MMAPABLE);
 }
 
 static int program_load(int map_fd)
@@ -196,7 +190,7 @@ static int received_sample(int map_fd, int tap_fd)
 
 void net_guard_clean(const char *tap)
 {
-    (void)ebpf_ingress_remove(tap, PRIORITY); /* there is none, or it is not ours to take off */
+    ebpf_ingress_remove(tap, FILTER_ID);
 }
 
 /* ---- all of it ------------------------------------------------------------ */
@@ -217,7 +211,7 @@ static int guard_start(struct net_guard *guard, int tap_fd)
     guard->gate = page;
     net_guard_clean(guard->tap);
     int ret = tap_fd >= 0 ? received_sample(map_fd, tap_fd) : 0;
-    return ret < 0 ? ret : ebpf_ingress_put(guard->tap, PRIORITY, program_fd, "drover-guard");
+    return ret < 0 ? ret : ebpf_ingress_put(guard->tap, FILTER_ID, program_fd, "drover-guard");
 }
 
 int net_guard_create(const char *tap, struct net_guard **ret_guard, struct error *err)

@@ -410,6 +410,53 @@ static void test_both_programs_judge(void **state)
     assert_true(opens_four("10.0.0.1", 7443, 0));
 }
 
+/* Its verdict ends the chain, as that of a port mirror does. */
+#define ACCEPT_ALL "bpf da bytecode '1,6 0 0 0'"
+
+static void test_filter_of_an_administrator_disables_neither(void **state)
+{
+    struct net_guard *gate = NULL;
+    (void)state;
+    assert_int_equal(net_guard_create("guest0", &gate, NULL), 0);
+    net_guard_deadline_set(gate, UINT64_MAX);
+    assert_int_equal(system("tc filter add dev guest0 ingress " ACCEPT_ALL), 0);
+    assert_false(opens_four("10.0.0.1", 7400, 0));
+    net_guard_mac_set(gate, (const uint8_t[6]){0x52, 0x54, 0, 7, 7, 7});
+    struct frame frame = begin(0);
+    add_four(&frame, "10.0.0.3", IPPROTO_TCP, 0, 0);
+    add_tcp(&frame, 80, SYN);
+    assert_true(write_to_bridge(&frame));
+    assert_soon(net_guard_spoofed(gate) == 1, (void)usleep(1000));
+    net_guard_free(gate);
+    assert_int_equal(system("tc filter del dev guest0 ingress"), 0);
+}
+
+static void test_filters_of_an_older_release_are_replaced(void **state)
+{
+    const struct port_rules rules = hosts();
+    (void)state;
+    assert_int_equal(system("tc filter add dev guest0 ingress prio 53765 bpf da bytecode '1,6 0 0 2' && "
+                            "tc filter add dev guest0 ingress prio 53766 bpf da bytecode '1,6 0 0 2'"),
+                     0);
+    guard(&rules);
+    net_guard_clean("guest0");
+    assert_true(opens_four("10.0.0.1", 7443, 0));
+    assert_false(opens_four("10.0.0.1", 7400, 0));
+}
+
+static void test_other_filter_with_the_first_priority_stays(void **state)
+{
+    const struct port_rules rules = hosts();
+    (void)state;
+    port_guard_remove("guest0");
+    assert_int_equal(system("tc filter add dev guest0 ingress prio 1 protocol arp " ACCEPT_ALL), 0);
+    guard(&rules);
+    assert_false(opens_four("10.0.0.1", 7400, 0));
+    port_guard_remove("guest0");
+    assert_true(opens_four("10.0.0.1", 7400, 0));
+    assert_int_equal(system("tc filter del dev guest0 ingress prio 1"), 0);
+}
+
 static void test_largest_cluster_fits(void **state)
 {
     struct port_rules rules = {0};
@@ -434,7 +481,7 @@ static void count_signal(int number)
     signals_seen++;
 }
 
-/* droverd gets a SIGCHLD whenever a command ends. Debian 13's kernel aborts a load for that; newer ones may not. */
+/* droverd gets a SIGCHLD whenever a command ends. Debian's kernels abort a load for that; newer ones may not. */
 static void test_signal_does_not_fail_the_load(void **state)
 {
     const struct sigaction action = {.sa_handler = count_signal, .sa_flags = SA_RESTART};
@@ -497,6 +544,9 @@ int main(void)
         CASE(test_host_that_listens_everywhere_is_guarded_everywhere),
         CASE(test_new_rules_take_the_place_of_the_old),
         CASE(test_both_programs_judge),
+        CASE(test_filter_of_an_administrator_disables_neither),
+        CASE(test_filters_of_an_older_release_are_replaced),
+        CASE(test_other_filter_with_the_first_priority_stays),
         CASE(test_largest_cluster_fits),
         CASE(test_signal_does_not_fail_the_load),
     };
