@@ -79,7 +79,9 @@ void vmm_supervisor_allow_rdma(struct vmm_supervisor *supervisor, bool allow);
 void vmm_supervisor_allow_invariant_tsc(struct vmm_supervisor *supervisor, bool allow);
 /* What guests may not connect to, but for network cards with `cluster_ports`: of VMMs that are started from now on, and of those that
  * are there within some calls. True: call again soon. Cheap if nothing has changed. */
-bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct port_rules *rules);
+bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct port_rules *rules, uint64_t now_ms);
+/* The time until that call would repeat a failed load or attach; UINT32_MAX: none has failed. */
+uint32_t vmm_supervisor_ports_retry_ms(const struct vmm_supervisor *supervisor, uint64_t now_ms);
 /* Runs late_frames.h for exactly those VMMs whose guest is migrating away, or has left. */
 void vmm_supervisor_rescue_frames(struct vmm_supervisor *supervisor,
                                   bool (*is_leaving)(const void *context, uint64_t vm_id, uint64_t epoch),

@@ -62,6 +62,7 @@ struct vmm {
     char taps[LIMIT_VM_NICS][TAP_NAME_SIZE];
     bool open_taps[LIMIT_VM_NICS]; /* that reach the ports of the cluster's own traffic */
     unsigned ports_round;          /* that its taps have the rules of */
+    bool unfiltered_taps[LIMIT_VM_NICS]; /* the last attach failed, which was logged */
     int late_fds[LIMIT_VM_NICS];   /* of late_frames_start(), while the guest leaves */
     unsigned late_count;
     struct guest_agent_call *system_call, *shutdown_call, *asked_call; /* under way; NULL: none */
@@ -101,6 +102,7 @@ struct vmm_supervisor {
     struct port_rules ports; /* what guests may not connect to */
     unsigned ports_round;    /* counts their changes; 0: there are none yet */
     int ports_fd;            /* their program; negative: why there is none */
+    uint64_t ports_retry_ms; /* after a failed load or attach; 0: none */
     int lock_fd; /* one droverd per run directory */
     struct vmm *vmms;
     struct vmm_launch *launches; /* the first one runs in a worker thread, and the others wait */

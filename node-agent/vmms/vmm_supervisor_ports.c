@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "node-agent/vmms/late_frames.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
 
 #define VMS_PER_TURN 4u /* whose taps get new rules: the kernel takes a while for each */
+#define RETRY_MS     5000u
 
 static void note(const struct vmm_supervisor *supervisor, const char *what, int rv)
 {
@@ -17,35 +19,72 @@ static void note(const struct vmm_supervisor *supervisor, const char *what, int 
     supervisor->ops->note(supervisor->owner, text);
 }
 
+static void retry_later(struct vmm_supervisor *supervisor)
+{
+    if (supervisor->ports_retry_ms == 0) {
+        supervisor->ports_retry_ms = clock_now_ms() + RETRY_MS;
+    }
+}
+
 void vmm_guard_tap(struct vmm *vmm, unsigned index)
 {
-    const struct vmm_supervisor *supervisor = vmm->supervisor;
+    struct vmm_supervisor *supervisor = vmm->supervisor;
     if (vmm->open_taps[index]) {
         port_guard_remove(vmm->taps[index]);
     } else if (supervisor->ports_fd >= 0) {
         int rv = port_guard_put(vmm->taps[index], supervisor->ports_fd);
-        if (rv != 0 && rv != -ENODEV) { /* that went with its card, or its VMM */
+        bool failed = rv != 0 && rv != -ENODEV; /* that went with its card, or its VMM */
+        if (failed && !vmm->unfiltered_taps[index]) {
             note(supervisor, vmm->taps[index], rv);
+        }
+        vmm->unfiltered_taps[index] = failed;
+        if (failed) {
+            retry_later(supervisor);
         }
     }
 }
 
 static void take_rules(struct vmm_supervisor *supervisor, const struct port_rules *rules)
 {
+    bool failed_before = supervisor->ports_round != 0 && supervisor->ports_fd < 0;
     if (supervisor->ports_fd >= 0) {
         (void)close(supervisor->ports_fd); /* taps hold the program that they have */
     }
     supervisor->ports = *rules;
     supervisor->ports_round++;
     supervisor->ports_fd = port_guard_load(rules);
-    if (supervisor->ports_fd < 0) {
+    if (supervisor->ports_fd < 0 && !failed_before) {
         note(supervisor, "every VM", supervisor->ports_fd);
+    }
+    if (supervisor->ports_fd < 0) {
+        retry_later(supervisor);
     }
 }
 
-bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct port_rules *rules)
+uint32_t vmm_supervisor_ports_retry_ms(const struct vmm_supervisor *supervisor, uint64_t now_ms)
 {
-    if (supervisor->ports_round == 0 || !port_rules_equal(&supervisor->ports, rules)) {
+    uint64_t due_ms = supervisor->ports_retry_ms;
+    return due_ms == 0 ? UINT32_MAX : due_ms > now_ms ? (uint32_t)(due_ms - now_ms) : 0;
+}
+
+static void forget_failed_taps(struct vmm_supervisor *supervisor)
+{
+    supervisor->ports_retry_ms = 0;
+    for (struct vmm *vmm = supervisor->vmms; vmm != NULL; vmm = vmm->next) {
+        for (unsigned i = 0; i < vmm->tap_count; i++) {
+            vmm->ports_round = vmm->unfiltered_taps[i] ? 0 : vmm->ports_round;
+        }
+    }
+}
+
+bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct port_rules *rules, uint64_t now_ms)
+{
+    bool retries = vmm_supervisor_ports_retry_ms(supervisor, now_ms) == 0;
+    if (retries) {
+        forget_failed_taps(supervisor);
+    }
+    if (supervisor->ports_round == 0 || !port_rules_equal(&supervisor->ports, rules) ||
+        (retries && supervisor->ports_fd < 0)) {
         take_rules(supervisor, rules);
     }
     unsigned done = 0;

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/config/config.h"
@@ -93,16 +94,15 @@ static bool is_leaving(const void *state, uint64_t vm_id, uint64_t epoch)
 
 uint32_t agent_ports_tick(const struct member_context *context, struct vmm_supervisor *supervisor, uint64_t *index)
 {
-    uint64_t applied = cluster_state_applied_index(context->state);
-    if (applied == *index) {
-        return UINT32_MAX;
+    uint64_t applied = cluster_state_applied_index(context->state), now_ms = clock_now_ms();
+    uint32_t retry_ms = vmm_supervisor_ports_retry_ms(supervisor, now_ms);
+    if (applied == *index && retry_ms != 0) {
+        return retry_ms;
     }
     vmm_supervisor_rescue_frames(supervisor, is_leaving, context->state);
     struct port_rules rules;
     agent_ports_rules(cluster_state_view(context->state), &rules);
-    if (vmm_supervisor_guard_ports(supervisor, &rules)) {
-        return AGAIN_MS;
-    }
-    *index = applied;
-    return UINT32_MAX;
+    bool unfinished = vmm_supervisor_guard_ports(supervisor, &rules, now_ms);
+    *index = unfinished ? UINT64_MAX : applied;
+    return unfinished ? AGAIN_MS : vmm_supervisor_ports_retry_ms(supervisor, now_ms);
 }

@@ -808,6 +808,13 @@ tests_unit_node_agent_vmms_test_port_guard_SOURCES = tests/unit/node-agent/vmms/
 	tests/unit/support/unit.h
 tests_unit_node_agent_vmms_test_port_guard_LDADD = node-agent/libagent.a vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/vmms/test_vmm_supervisor_ports
+tests_unit_node_agent_vmms_test_vmm_supervisor_ports_SOURCES = tests/unit/node-agent/vmms/test_vmm_supervisor_ports.c \
+	tests/unit/support/unit.h
+tests_unit_node_agent_vmms_test_vmm_supervisor_ports_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
+tests_unit_node_agent_vmms_test_vmm_supervisor_ports_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=port_guard_load,--wrap=port_guard_put
+
 check_PROGRAMS += tests/unit/node-agent/vmms/test_tap
 tests_unit_node_agent_vmms_test_tap_SOURCES = tests/unit/node-agent/vmms/test_tap.c tests/unit/support/unit.h
 tests_unit_node_agent_vmms_test_tap_LDADD = node-agent/libagent.a vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
