@@ -278,7 +278,7 @@ static void set_action(const struct outage *outage, struct incident *incident)
     } else if (counted->stranded.count > 0) {
         incident_set(incident->action, "Bring %s back, or remove the obstacle on the other hosts.%s%s", name,
                      outage->seen->refuses ? " " : "", outage->seen->refuses ? check : "");
-        incident_set(incident->command, "drover vm why %s", counted->first_stranded->spec->name);
+        incident_set(incident->command, "drover vm show --why %s", counted->first_stranded->spec->name);
     } else if (outage->fencing == FENCING_DONE) {
         incident_set(incident->action, "%s It rejoins automatically.", check);
         incident_set(incident->command, "drover node show %s", name);

@@ -325,10 +325,10 @@ static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover
         if (stuck || (core->ops->disks_lost != NULL && core->ops->disks_lost(core->owner, record))) {
             vm->gone = (struct host_gone){.epoch = record->epoch, .unable = true};
             (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason), "%s",
-                           stuck ? "its host lost access to both replicas of a disk"
+                           stuck ? "it was ended there, because the host lost access to both replicas of a disk"
                            : cluster_state_view(core->state)->n_pools > 0
                                ? "the storage cannot open its disks on this host: see 'drover events'"
-                               : "its disks are no longer on this host's storage");
+                               : "this host has no usable replica of one of its disks: see 'drover disk list'");
             core->hurry = true;
             host_wake_at(core, now_ms);
         }
