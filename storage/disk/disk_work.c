@@ -8,6 +8,9 @@
  *   drover-UID-meta     its beginning: DRBD's metadata, so that what the guest writes never looks like data of this host's
  *   drover-UID-low      turns errors into waiting (dm-multipath), so that the other side notices
  *   drover/drover-UID   thin volume
+ *
+ * dm-multipath passes medium and target errors on (docs/known-issues.md). No other layer of Linux 6.12 holds them safely: a dm-raid
+ * mirror with one leg loses discards and hides failed flushes, and dm-mirror cannot undo an interrupted suspend.
  */
 #include "storage/disk/disk_work.h"
 
@@ -66,6 +69,7 @@
 
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
 #define HELPER_NAME      "drbd-helper"
+#define ERROR_PREFIX     "/run/drover-error-" /* and "minor-N": an I/O error has detached it, and no command */
 #define HELPER_MOST      79u /* of the parameter */
 /* Five minutes. An order that waits for the helper holds DRBD's lock, without which a restarted droverd cannot find its disks. */
 #define HOLD_DS "3000"
@@ -186,6 +190,7 @@ static int set_helper(struct step *step)
                    "    [ \"$1\" = local-io-error ] || exit 0\n"
                    "    hold=" DRBD_HOLD_PREFIX "$2 note=\"%s/$2" DISK_ERROR_NOTE_ENDING "\"\n"
                    "    true >\"$hold\"\n"
+                   "    true >\"" ERROR_PREFIX "$2\"\n"
                    "    if grep -qE \"^${2#minor-}: .* ro:[^ ]*Primary.* ds:Failed/(UpToDate|DUnknown)\" /proc/drbd; then\n"
                    "        touch \"$note\" && sync \"$note\" \"${note%%/*}\" ||\n"
                    "            echo \"<3>drover: cannot store $note\" >/dev/kmsg &\n"
@@ -596,6 +601,41 @@ static int prepare_head(struct step *step, bool was_given_up)
     return repair_head(step, unknown ? NULL : &(struct drbd_metadata_facts){strtoull(generation, NULL, 16), whole});
 }
 
+static bool is_live(struct step *step)
+{
+    return read_state(step) == 0 && step->state.link == DRBD_LINK_CONNECTED && !step->state.suspended;
+}
+
+/* True: nothing is under way, and new requests wait until the device is resumed. */
+static bool make_quiet(struct step *step, uint64_t until_ms)
+{
+    int error = -EINTR;
+    while (error == -EINTR && is_live(step) && disk_pause_now_ms() < until_ms) {
+        disk_pause_limit(QUIET_TRY_MS);
+        error = device_map_suspend(step->names.resource.text);
+        disk_pause_unlimit();
+    }
+    return error == 0;
+}
+
+/*
+ * The kernel waits for all requests before it attaches, and blocks the commands for all disks meanwhile (drbd_adm_attach()). If the
+ * peer fails then, its requests never end. So they end here first, where a signal ends the wait.
+ */
+static int attach_drbd(struct step *step, const char *data, const char *metadata, const struct drbd_disk_settings *settings)
+{
+    const char *top = step->names.resource.text;
+    struct device_map_info unused;
+    bool pauses = is_live(step) && step->state.primary && device_map_info(top, &unused) == 0;
+    bool lost_peer = step->state.primary && step->state.suspended && step->order->half_filled && !step->order->alone;
+    if (lost_peer || (pauses && !make_quiet(step, disk_pause_now_ms() + QUIET_MS))) {
+        return -EAGAIN;
+    }
+    int error = drbd_attach(&step->control, top, step->names.minor, data, metadata, settings);
+    int resumed = pauses ? device_map_resume(top) : 0;
+    return error != 0 ? error : resumed;
+}
+
 /*
  * DRBD gives up a disk that fails, and calls it consistent when it comes back, though it
  * has missed what was written since. The note has the boot in which it was attached last:
@@ -640,16 +680,14 @@ static int attach(struct step *step)
     error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts this resync itself */
     error = error != 0 ? error : drbd_make(&step->control, step->names.resource.text, step->names.minor);
     if (error == 0) {
-        error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
-                            data_path, meta_path, &settings);
+        error = attach_drbd(step, data_path, meta_path, &settings);
     }
     if (error == DRBD_NEEDS_RECOVERY) {
         error = run_metadata(step, meta.minor, "apply-al", NULL);
         if (error != 0) {
             return error;
         }
-        error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
-                            data_path, meta_path, &settings);
+        error = attach_drbd(step, data_path, meta_path, &settings);
     }
     if (error == DRBD_HAS_DISK) {
         return 0;
@@ -658,7 +696,11 @@ static int attach(struct step *step)
         await_resumption(step);
     }
     if (error == 0 && was_given_up) {
-        dead_device_suspect(pool, step->unreadable, POOL_DEVICES_SIZE);
+        char mark[sizeof(ERROR_PREFIX) + 16];
+        (void)snprintf(mark, sizeof(mark), ERROR_PREFIX "minor-%" PRIu32, step->names.minor);
+        if (unlink(mark) == 0) {
+            dead_device_suspect(pool, step->unreadable, POOL_DEVICES_SIZE);
+        }
         if (!step->order->alone) {
             outdate_unless_connected(step);
         }
@@ -723,23 +765,6 @@ static int mark_incomplete(struct step *step)
 static bool same_address(const struct drbd_address *a, const struct drbd_address *b)
 {
     return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
-}
-
-static bool is_live(struct step *step)
-{
-    return read_state(step) == 0 && step->state.link == DRBD_LINK_CONNECTED && !step->state.suspended;
-}
-
-/* True: nothing is under way, and new requests wait until the device is resumed. */
-static bool make_quiet(struct step *step, uint64_t until_ms)
-{
-    int error = -EINTR;
-    while (error == -EINTR && is_live(step) && disk_pause_now_ms() < until_ms) {
-        disk_pause_limit(QUIET_TRY_MS);
-        error = device_map_suspend(step->names.resource.text);
-        disk_pause_unlimit();
-    }
-    return error == 0;
 }
 
 /*

@@ -59,6 +59,7 @@
 #define FAILS_MS          10000u /* then a VM here goes on by the other copy */
 #define YIELD_MS          60000u /* then it has not: all VMs of this host start elsewhere */
 #define STALL_MS          (CONFIG_STORAGE_STALL_S * 1000u)
+#define NO_DATA_MS        3000u  /* then a VM that has lost both replicas must leave this host */
 #define STANDING_MS       1000u  /* then a migration is given up, if writes still wait for the other copy */
 /* Each keeps up to 4 MiB under way at first, on the network that guests' writes use, and one of these that waits for two seconds throws
  * its copy off. */
@@ -94,6 +95,9 @@ struct entry {
     /* Since when this host's storage does not answer, a VM here waits for it, or another host would be better off; 0: it is well */
     uint64_t failing_ms, stranded_ms, lost_ms, fails_ms; /* `fails_ms`: as stranded, also while the VM is migrated */
     uint64_t stuck_ms;    /* since when only a start on another host helps a VM here */
+    uint64_t no_data_ms;  /* since when disk_seen.no_data holds */
+    bool stays_stuck;     /* see look_at_stuck() */
+    uint64_t deviates_ms; /* as in disk_view */
     uint64_t peer_ms;     /* since when the peer's host is online with the data; 0: it is not */
     struct io_stall io;
     bool stalled;         /* its requests have waited below the pool for STALL_MS */
@@ -1137,6 +1141,19 @@ static bool look_at_stall(const struct part *part, struct entry *entry, const Dr
     return entry->stalled;
 }
 
+/*
+ * DRBD drops the link of a suspended device every 10 s, and resumes until the read fails again. Such a moment is no recovery. An
+ * ordinary reconnect also shows `no_data`, but only briefly.
+ */
+static void look_at_stuck(struct entry *entry, const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id,
+                          uint64_t now_ms)
+{
+    entry->stays_stuck = disk_copy(disk, host_id)->given_up && seen->primary &&
+                         (entry->stays_stuck || is_since(entry->no_data_ms, now_ms, NO_DATA_MS));
+    since(&entry->no_data_ms, seen->no_data, now_ms);
+    since(&entry->stuck_ms, entry->stays_stuck || disk_plan_stuck(disk, seen, host_id, entry->stuck_ms != 0), now_ms);
+}
+
 static void set_pace(const struct agent_disks *disks, const Drover__DiskRecord *disk, bool primary)
 {
     const struct cluster_state *state = disks->context->state;
@@ -1223,7 +1240,8 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     const Drover__VmRecord *vm = cluster_state_vm(context->state, disk->vm_id);
     since(&entry->fails_ms, disk_plan_fails(context->state, disk, &seen, context->self.host_id), now_ms);
     since(&entry->stranded_ms, entry->fails_ms != 0 && vm->migration == NULL, now_ms);
-    since(&entry->stuck_ms, disk_plan_stuck(disk, &seen, context->self.host_id, entry->stuck_ms != 0), now_ms);
+    look_at_stuck(entry, disk, &seen, context->self.host_id, now_ms);
+    since(&entry->deviates_ms, disk_plan_deviates(disk, &seen, context->self.host_id), now_ms);
     const Drover__DiskCopy *other = disk_copy_other(disk, context->self.host_id);
     const Drover__HostRecord *peer = other != NULL ? cluster_state_host(context->state, other->host_id) : NULL;
     since(&entry->peer_ms, peer != NULL && peer->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_sound(disk, peer), now_ms);
@@ -1248,6 +1266,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .lonely_since_ms = entry->lonely_ms,
         .barred_since_ms = entry->barred_ms,
         .made_since_ms = entry->made_ms,
+        .deviates_since_ms = entry->deviates_ms,
         .compare_again_ms = entry->compare_again_ms,
         .ready_index = entry->ready_index,
         .behind_index = entry->behind_index,
@@ -1424,8 +1443,9 @@ bool agent_disks_disk_open(const struct agent_disks *disks, uint64_t disk_id)
     if (disk != NULL && disk->shared != NULL) {
         return agent_shared_is_open(disks->shared, disk);
     }
+    const struct entry *entry = entry_find(disks, disk_id);
     return disk != NULL && disks->engine != NULL && disk_engine_seen(disks->engine, disk->uid, &seen) &&
-           disk_plan_open(state, disk, &seen, disks->context->self.host_id);
+           (entry == NULL || !entry->stays_stuck) && disk_plan_open(state, disk, &seen, disks->context->self.host_id);
 }
 
 /* For a VM: one that is still filled from a backup must be served here first, or the VM would find what is not there yet. */

@@ -31,6 +31,8 @@
 #define VERIFIED_AT_ONCE 2u
 /* DRBD's helper starts to wait only after the state has changed. */
 #define UNBLOCK_AGAIN_MS 100u
+/* DRBD passes through the same states by itself, and `seen` may trail the log. */
+#define DEVIATION_MS 2000u
 
 /* All that one look rests on. */
 struct look {
@@ -300,6 +302,9 @@ static bool make_copy(struct look *look)
         if (lost_blocks_bar_resync(look->disk, look->other) && look->seen->link != DISK_LINK_OFF) {
             return order(look, DISK_ORDER_DISCONNECT); /* the bad sector would detach it again at once */
         }
+        if (look->own->given_up && (look->seen->no_data || look->seen->suspended)) {
+            return false; /* the VM has lost the peer too; once resumed, its writes could reach only this stale replica */
+        }
         return look->seen->blocked || attach(look);
     }
     if (making && !look->own->made) {
@@ -410,6 +415,28 @@ static bool notice_departure(struct look *look)
         return false;
     }
     return look->view->settled ? say(look, DISK_WORD_BEHIND, look->other, "it was unreachable") : !look->entitled;
+}
+
+/* See disk_plan_deviates(). Until the log knows of an inconsistent replica, it could become the source of a resync. */
+static bool correct_deviation(struct look *look)
+{
+    uint64_t since_ms = look->view->deviates_since_ms;
+    if (since_ms == 0 || !look->view->settled) {
+        return false;
+    }
+    if (look->view->now_ms < since_ms + DEVIATION_MS) {
+        look->plan->wake_ms = since_ms + DEVIATION_MS;
+        return false;
+    }
+    if (look->seen->leads) {
+        return order(look, DISK_ORDER_RESUME);
+    }
+    if (look->moves || look->disk->task != NULL || cluster_state_view(look->state)->level < REPLICA_DETACH_LEVEL) {
+        return false;
+    }
+    (void)say(look, DISK_WORD_BEHIND, look->own, "its data is inconsistent");
+    look->plan->word.detached = true;
+    return true;
 }
 
 /* ---- the wrong peer ---------------------------------------------------------------- */
@@ -922,7 +949,7 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     }
     (void)(make_target(&look) || remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
            release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || notice_departure(&look) ||
-           step_aside(&look) || settle_restart(&look) ||
+           correct_deviation(&look) || step_aside(&look) || settle_restart(&look) ||
            let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
 }
 
@@ -949,6 +976,16 @@ bool disk_plan_stuck(const Drover__DiskRecord *disk, const struct disk_seen *see
     bool goes_on = seen->link == DISK_LINK_CONNECTED && !seen->suspended && !seen->no_data;
     return own != NULL && own->given_up && seen->primary && !goes_on &&
            (before || seen->no_data || seen->link == DISK_LINK_REFUSED);
+}
+
+bool disk_plan_deviates(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id)
+{
+    const Drover__DiskCopy *own = disk_copy(disk, host_id);
+    if (!replica_detach_is_unrecorded(disk, host_id) || own->restarted || own->half_filled) {
+        return false;
+    }
+    return seen->leads ? seen->no_data && seen->own == DISK_DATA_WHOLE && seen->other == DISK_DATA_WHOLE
+                       : seen->own == DISK_DATA_EMPTY;
 }
 
 bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id)

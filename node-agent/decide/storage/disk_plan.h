@@ -126,6 +126,7 @@ struct disk_view {
     uint64_t lonely_since_ms; /* the link waits */
     uint64_t barred_since_ms; /* this host may not connect to the other one: the traffic would not be encrypted */
     uint64_t made_since_ms;   /* the volume is there */
+    uint64_t deviates_since_ms; /* disk_plan_deviates() */
     uint64_t compare_again_ms; /* a comparison that has time goes on then */
     uint64_t ready_index;      /* from disk_plan_ready_index() */
     uint64_t behind_index;     /* from the previous plan */
@@ -156,6 +157,8 @@ bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord
 /* The VM there had the other host's copy alone, and has lost it, too: DRBD never lets it have that again. Only a start elsewhere helps, and
  * no migration does. `before`: what this said of the last look, as the link is tried again and again. */
 bool disk_plan_stuck(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id, bool before);
+/* The log has both replicas as in sync, but DRBD has this one as inconsistent or suspended, as after a manual `drbdsetup`. */
+bool disk_plan_deviates(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id);
 /* This host's storage does not have it, or does not answer, and the other copy is as good. */
 bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id);
 /* On the target of a replica move: its volume is ready for the transfer. */

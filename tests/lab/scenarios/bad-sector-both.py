@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The same block is unreadable on both hosts. DRBD never resumes, so the VM restarts on the peer, even without HA.
 
-Only that block is lost, and no host is reset."""
+Only that block is lost, no host is reset, and DRBD still works on the old host."""
 from __future__ import annotations
 
 import time
@@ -35,12 +35,14 @@ def run(s: Scenario) -> None:
     s.cluster.wait_vm(drive.guest.name, lambda vm: vm["host"] == drive.peer.name, 60 + 6 * s.lease_s)
     s.check(drive.guest.writer.wait_count(4, 120), "the VM takes no records")
     s.figure("stalled_s", time.monotonic() - began)
+    drive.host.run("timeout 20 drbdsetup status")
     drive.peer.run(read, timeout=120)
     drive.wait_lost(PLACE)
     drive.check_guest_reads(PLACE, sector=8)
     drive.write(PLACE)
     drive.wait_lost()
     s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
+    own_disks.wait_copies(s, drive.guest, 180)
     drive.guest.writer.stop()
     own_disks.read_copy(drive.peer, own_disks.disk(s, drive.guest)["uid"], drive.guest.disk)
     problems = records.check_disk(drive.guest.disk, drive.guest.writer.acknowledged)

@@ -1274,6 +1274,7 @@ static void run_plan(struct sim *sim, struct disk *disk, unsigned index)
     }
     replica->fails_since = since(sim, replica->fails_since, disk_plan_fails(host->view, record, &seen, id_of(index)));
     replica->stuck_since = since(sim, replica->stuck_since, disk_plan_stuck(record, &seen, id_of(index), replica->stuck_since != 0));
+    replica->deviates_since = since(sim, replica->deviates_since, disk_plan_deviates(record, &seen, id_of(index)));
     replica->made_since = since(sim, replica->made_since, seen.made);
     replica->lonely_since = since(sim, replica->lonely_since, seen.link == DISK_LINK_WAITS);
     const struct disk_view view = {.host_id = id_of(index),
@@ -1282,6 +1283,7 @@ static void run_plan(struct sim *sim, struct disk *disk, unsigned index)
                                    .now_ms = sim->step,
                                    .lonely_since_ms = replica->lonely_since,
                                    .made_since_ms = replica->made_since,
+                                   .deviates_since_ms = replica->deviates_since,
                                    .ready_index = sim->mutation == MUTATION_MARK_STALE ? 1 : replica->ready_index,
                                    .behind_index = replica->behind_index,
                                    .fails = fails(sim, replica),

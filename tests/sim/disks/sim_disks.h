@@ -160,7 +160,7 @@ struct idle_look {
 struct replica {
     uint64_t ready_index, behind_index; /* as in disk_view */
     unsigned word_again, busy_until;
-    uint64_t lonely_since, made_since, fails_since, stuck_since;
+    uint64_t lonely_since, made_since, fails_since, stuck_since, deviates_since;
     char peer_address[16];   /* of `order`, which outlives the record that it was made from */
     struct disk_order order; /* under way */
     bool ordered;

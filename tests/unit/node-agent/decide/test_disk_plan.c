@@ -841,9 +841,47 @@ static void test_a_vm_is_stuck_after_read_errors_on_both_hosts(void **state)
     seen.no_data = true;
     assert_true(disk_plan_stuck(disk_world_disk(*state, WEB), &seen, 1, false));
     assert_false(disk_plan_open(((struct world *)*state)->state, disk_world_disk(*state, WEB), &seen, 1));
+    assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_NONE); /* an attach would resume it */
+    struct disk_seen unlinked = seen;
+    unlinked.no_data = false;
+    unlinked.suspended = true;
+    unlinked.link = DISK_LINK_WAITS;
+    assert_int_equal(plan_of(*state, 1, &unlinked).order.kind, DISK_ORDER_NONE);
+    unlinked.link = DISK_LINK_REFUSED;
+    assert_int_equal(plan_of(*state, 1, &unlinked).order.kind, DISK_ORDER_CONNECT);
     seen.attached = true;
     seen.flushes = 0;
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_NONE); /* a flush would hang */
+}
+
+static void test_an_invalidated_replica_of_an_idle_disk_is_reported(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = {.made = true, .attached = true, .link = DISK_LINK_WAITS, .own = DISK_DATA_WHOLE, .size_bytes = 40 * GIB};
+    disk_world_hosts(world, 3);
+    assert_int_equal(disk_world_whole(world, "web"), WEB);
+    assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
+    seen.own = DISK_DATA_EMPTY;
+    assert_true(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
+    struct disk_plan plan = plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = UINT32_MAX});
+    assert_true(plan.word.kind == DISK_WORD_NONE && plan.wake_ms > UINT32_MAX);
+    assert_reports_detach(plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = 1}), 1);
+    assert_done(disk_world_detached(world, WEB, 1));
+    assert_int_equal(disk_world_state(world, WEB, 1), BEHIND);
+    assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
+    assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 2)); /* the last replica is never reported */
+}
+
+static void test_a_suspended_disk_with_both_replicas_is_resumed(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    run_web(world);
+    seen.leads = seen.no_data = true;
+    assert_true(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = 1}).order.kind, DISK_ORDER_RESUME);
+    seen.other = DISK_DATA_UNKNOWN;
+    assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
 }
 
 static void test_a_replica_that_stays_detached_is_abandoned(void **state)
@@ -1047,6 +1085,8 @@ int main(void)
         STATE_TEST(test_writes_wait_until_the_log_has_each_read_error),
         STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),
         STATE_TEST(test_a_vm_is_stuck_after_read_errors_on_both_hosts),
+        STATE_TEST(test_an_invalidated_replica_of_an_idle_disk_is_reported),
+        STATE_TEST(test_a_suspended_disk_with_both_replicas_is_resumed),
         STATE_TEST(test_a_replica_that_stays_detached_is_abandoned),
         STATE_TEST(test_a_recovering_replica_is_closed_without_a_flush_after_its_vm_has_left),
     };
