@@ -69,6 +69,7 @@ struct disk {
     char unreadable_device[POOL_DEVICES_SIZE];
     struct disk_job *job;    /* an order is under way */
     uint64_t job_ms;         /* since then */
+    bool may_be_paused;      /* an order has failed, and may have been killed with the VM's device suspended */
     bool hung;               /* what was told of it */
     struct disk_order order; /* that one, without its texts */
     enum disk_order_kind last_order;
@@ -284,6 +285,8 @@ static bool read_open(struct disk *disk)
     uint64_t bytes = open ? device_map_bytes(info.major, info.minor) : 0;
     bool changed = open != disk->open || held != disk->held || bytes != disk->open_bytes;
     disk->open = open;
+    disk->may_be_paused &= open && info.suspended;
+    disk->engine->missed |= disk->may_be_paused && disk->job == NULL; /* the next scan resumes it */
     if (disk->held && !held) {
         forget_flushes(disk);
     }
@@ -866,6 +869,7 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
     disk->job = NULL;
     disk->last_order = disk->order.kind;
     disk->last = result->error;
+    disk->may_be_paused |= result->error.code != 0;
     listen_to(engine->first, result->events_group);
     if (result->error.code == 0 && disk->order.kind == DISK_ORDER_REMOVE) {
         drop(disk);

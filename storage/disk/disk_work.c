@@ -61,6 +61,7 @@
 #define GROW_PAUSE_US 20000u
 #define QUIET_MS      10000u /* for what is under way to end, before a link is ended all the same */
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
+#define DRAIN_MS      15000u /* in one try, because each starts with a full queue again */
 #define QUIET_LOOK_US 50000u
 #define KEPT_BITS_PART 4u
 #define RESYNC_NOTE   ".resync"
@@ -607,15 +608,20 @@ static bool is_live(struct step *step)
 }
 
 /* True: nothing is under way, and new requests wait until the device is resumed. */
-static bool make_quiet(struct step *step, uint64_t until_ms)
+static bool make_quiet(struct step *step, uint64_t until_ms, uint32_t try_ms)
 {
     int error = -EINTR;
     while (error == -EINTR && is_live(step) && disk_pause_now_ms() < until_ms) {
-        disk_pause_limit(QUIET_TRY_MS);
+        disk_pause_limit(try_ms);
         error = device_map_suspend(step->names.resource.text);
         disk_pause_unlimit();
     }
     return error == 0;
+}
+
+static struct storage_name error_mark(const struct step *step, const char *ending)
+{
+    return name_format(ERROR_PREFIX "minor-%" PRIu32 "%s", step->names.minor, ending);
 }
 
 /*
@@ -628,7 +634,7 @@ static int attach_drbd(struct step *step, const char *data, const char *metadata
     struct device_map_info unused;
     bool pauses = is_live(step) && step->state.primary && device_map_info(top, &unused) == 0;
     bool lost_peer = step->state.primary && step->state.suspended && step->order->half_filled && !step->order->alone;
-    if (lost_peer || (pauses && !make_quiet(step, disk_pause_now_ms() + QUIET_MS))) {
+    if (lost_peer || (pauses && !make_quiet(step, disk_pause_now_ms() + DRAIN_MS, DRAIN_MS))) {
         return -EAGAIN;
     }
     int error = drbd_attach(&step->control, top, step->names.minor, data, metadata, settings);
@@ -679,6 +685,8 @@ static int attach(struct step *step)
     }
     error = was_given_up && step->state.primary && !resumes ? note_resync(step) : 0; /* DRBD starts this resync itself */
     error = error != 0 ? error : drbd_make(&step->control, step->names.resource.text, step->names.minor);
+    const struct storage_name mark = error_mark(step, ""), taken = error_mark(step, ".taken");
+    (void)rename(mark.text, taken.text); /* most have none; the attach may cause the next one */
     if (error == 0) {
         error = attach_drbd(step, data_path, meta_path, &settings);
     }
@@ -696,9 +704,7 @@ static int attach(struct step *step)
         await_resumption(step);
     }
     if (error == 0 && was_given_up) {
-        char mark[sizeof(ERROR_PREFIX) + 16];
-        (void)snprintf(mark, sizeof(mark), ERROR_PREFIX "minor-%" PRIu32, step->names.minor);
-        if (unlink(mark) == 0) {
+        if (unlink(taken.text) == 0) {
             dead_device_suspect(pool, step->unreadable, POOL_DEVICES_SIZE);
         }
         if (!step->order->alone) {
@@ -781,7 +787,7 @@ static int end_link(struct step *step, const struct drbd_device *device, bool yi
     bool writes = is_live(step) && step->state.primary, has_lock = step->order->kind != DISK_ORDER_DISCONNECT;
     CLEANUP(cleanup_fd)
     int lock = writes && !has_lock ? disk_pause_lock(step->work->folder, step->order->uid, disk_pause_now_ms() + QUIET_TRY_MS) : -1;
-    bool stands = writes && (has_lock || lock >= 0) && make_quiet(step, until_ms);
+    bool stands = writes && (has_lock || lock >= 0) && make_quiet(step, until_ms, QUIET_TRY_MS);
     int error = drbd_disconnect(&step->control, device, true);
     int resumed = stands ? device_map_resume(step->names.resource.text) : 0;
     return error != 0 ? error : resumed;
@@ -1054,6 +1060,8 @@ static int detach(struct step *step)
     }
     (void)snprintf(note, sizeof(note), "%s/" DISK_ATTACH_NOTE "%" PRIu32, step->work->folder, step->names.minor);
     (void)unlink(note); /* only others' devices matter to it */
+    (void)unlink(error_mark(step, "").text);
+    (void)unlink(error_mark(step, ".taken").text);
     for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
         error = device_map_remove(layers[i]);
         if (error != 0) {

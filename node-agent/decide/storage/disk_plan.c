@@ -429,7 +429,7 @@ static bool correct_deviation(struct look *look)
         return false;
     }
     if (look->seen->leads) {
-        return order(look, DISK_ORDER_RESUME);
+        return order(look, DISK_ORDER_DISCONNECT); /* a resume frees the frozen reads only without a link */
     }
     if (look->moves || look->disk->task != NULL || cluster_state_view(look->state)->level < REPLICA_DETACH_LEVEL) {
         return false;
@@ -981,11 +981,12 @@ bool disk_plan_stuck(const Drover__DiskRecord *disk, const struct disk_seen *see
 bool disk_plan_deviates(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id)
 {
     const Drover__DiskCopy *own = disk_copy(disk, host_id);
-    if (!replica_detach_is_unrecorded(disk, host_id) || own->restarted || own->half_filled) {
+    if (!replica_detach_is_unrecorded(disk, host_id) || own->restarted) {
         return false;
     }
+    bool is_new = seen->link == DISK_LINK_CONNECTED && seen->behind_bytes == 0; /* it is still writing its cleared bitmap */
     return seen->leads ? seen->no_data && seen->own == DISK_DATA_WHOLE && seen->other == DISK_DATA_WHOLE
-                       : seen->own == DISK_DATA_EMPTY;
+                       : seen->own == DISK_DATA_EMPTY && !is_new;
 }
 
 bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id)

@@ -23,8 +23,11 @@ def run(s: Scenario) -> None:
     s.cluster.prefer(owner)
     after = s.cluster.last_event()
 
-    owner.run(f"drbdsetup suspend-io {MINOR}; sleep 1")
+    read = f"dd if=/dev/mapper/drover-{disk['uid']} of=/dev/null bs=4M count=1 iflag=direct status=none"
+    owner.run(f"for n in 1 2 3 4; do (until [ -e /run/enough ]; do {read}; done) & done; "  # no read in flight may be stranded
+              f"sleep 1; drbdsetup suspend-io {MINOR}; sleep 1; touch /run/enough; wait", timeout=60)
     s.check(guest.writer.wait_count(10, 30), "the disk stays suspended")
+    own_disks.wait_copies(s, guest, 90)
     for host in (peer, owner):
         host.run(f"drbdsetup detach {MINOR}; sleep 3; until grep -q UpToDate/UpToDate /proc/drbd; do sleep 0.5; done", timeout=120)
         own_disks.wait_copies(s, guest, 90)

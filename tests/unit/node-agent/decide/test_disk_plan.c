@@ -863,6 +863,10 @@ static void test_an_invalidated_replica_of_an_idle_disk_is_reported(void **state
     assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
     seen.own = DISK_DATA_EMPTY;
     assert_true(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
+    seen.link = DISK_LINK_CONNECTED;
+    assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1)); /* as a large new disk */
+    seen.behind_bytes = GIB;
+    assert_true(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
     struct disk_plan plan = plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = UINT32_MAX});
     assert_true(plan.word.kind == DISK_WORD_NONE && plan.wake_ms > UINT32_MAX);
     assert_reports_detach(plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = 1}), 1);
@@ -872,14 +876,14 @@ static void test_an_invalidated_replica_of_an_idle_disk_is_reported(void **state
     assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 2)); /* the last replica is never reported */
 }
 
-static void test_a_suspended_disk_with_both_replicas_is_resumed(void **state)
+static void test_a_suspended_disk_with_both_replicas_is_disconnected_first(void **state)
 {
     struct world *world = *state;
     struct disk_seen seen = writing();
     run_web(world);
     seen.leads = seen.no_data = true;
     assert_true(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
-    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = 1}).order.kind, DISK_ORDER_RESUME);
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.deviates_since_ms = 1}).order.kind, DISK_ORDER_DISCONNECT);
     seen.other = DISK_DATA_UNKNOWN;
     assert_false(disk_plan_deviates(disk_world_disk(world, WEB), &seen, 1));
 }
@@ -1086,7 +1090,7 @@ int main(void)
         STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),
         STATE_TEST(test_a_vm_is_stuck_after_read_errors_on_both_hosts),
         STATE_TEST(test_an_invalidated_replica_of_an_idle_disk_is_reported),
-        STATE_TEST(test_a_suspended_disk_with_both_replicas_is_resumed),
+        STATE_TEST(test_a_suspended_disk_with_both_replicas_is_disconnected_first),
         STATE_TEST(test_a_replica_that_stays_detached_is_abandoned),
         STATE_TEST(test_a_recovering_replica_is_closed_without_a_flush_after_its_vm_has_left),
     };
