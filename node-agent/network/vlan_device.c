@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +12,7 @@
 #include "base/cleanup.h"
 #include "base/netlink.h"
 
-#define LINE_SIZE  128
-#define PASSES_MAX 20u
+#define LINE_SIZE 128
 
 static void close_file(FILE **file)
 {
@@ -24,14 +22,14 @@ static void close_file(FILE **file)
 }
 
 /* "eth0.10        | 10  | eth0" */
-static void read_once(struct vlan_devices *ret_devices)
+void vlan_devices_read(struct vlan_devices *ret_devices)
 {
     CLEANUP(close_file) FILE *file = fopen("/proc/net/vlan/config", "re"); /* none where the kernel knows no VLANs */
     char line[LINE_SIZE];
     size_t room = 0;
     *ret_devices = (struct vlan_devices){0};
     while (file != NULL && fgets(line, sizeof(line), file) != NULL) {
-        struct vlan_device device = {0};
+        struct vlan_device device;
         if (sscanf(line, "%15s | %u | %15s", device.name, &device.vlan, device.below) != 3) {
             continue; /* the head */
         }
@@ -44,24 +42,6 @@ static void read_once(struct vlan_devices *ret_devices)
             ret_devices->all = more;
         }
         ret_devices->all[ret_devices->count++] = device;
-    }
-}
-
-static bool is_same(const struct vlan_devices *a, const struct vlan_devices *b)
-{
-    return a->count == b->count && (a->count == 0 || memcmp(a->all, b->all, a->count * sizeof(*a->all)) == 0);
-}
-
-/* Each read() resumes by counting entries, so a device that is deleted meanwhile hides another one. */
-void vlan_devices_read(struct vlan_devices *ret_devices)
-{
-    bool stable = false;
-    read_once(ret_devices);
-    for (unsigned pass = 1; !stable && pass < PASSES_MAX; pass++) {
-        struct vlan_devices before = *ret_devices;
-        read_once(ret_devices);
-        stable = is_same(&before, ret_devices);
-        vlan_devices_done(&before);
     }
 }
 

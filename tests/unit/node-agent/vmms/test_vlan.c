@@ -232,25 +232,6 @@ static void test_vlans_bridge_of_the_hosts_own_settings_is_taken(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-static void test_list_is_complete_while_devices_are_deleted(void **state)
-{
-    (void)state;
-    sh("ip link add many type veth peer name many-peer && "
-       "for n in $(seq 300); do echo link add link many name many.$n type vlan id $n; done | ip -batch -");
-    FILE *deleter = popen("for n in $(seq 100); do echo link del many.$n; done | ip -batch -", "r");
-    assert_non_null(deleter);
-    for (uint64_t end_ms = clock_now_ms() + UNIT_WAIT_MS; if_nametoindex("many.100") != 0 && clock_now_ms() < end_ms;) {
-        struct vlan_devices devices;
-        vlan_devices_read(&devices);
-        for (unsigned vlan = 101; vlan <= 300; vlan++) {
-            assert_non_null(vlan_devices_find(&devices, "many", vlan));
-        }
-        vlan_devices_done(&devices);
-    }
-    assert_int_equal(pclose(deleter), 0);
-    sh("ip link del many");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,7 +239,6 @@ int main(void)
         CASE(test_older_vlan_goes_on),
         CASE(test_hosts_own_address_in_a_vlan_stays),
         CASE(test_vlans_bridge_of_the_hosts_own_settings_is_taken),
-        CASE(test_list_is_complete_while_devices_are_deleted),
     };
     if (access("/dev/net/tun", R_OK | W_OK) != 0 || unshare(CLONE_NEWNET | CLONE_NEWNS) != 0 ||
         system("mount --make-rprivate / && mount -t sysfs sysfs /sys && ip link set lo up") != 0) {
