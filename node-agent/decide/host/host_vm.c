@@ -328,7 +328,7 @@ static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover
                            stuck ? "it was ended there, because the host lost access to both replicas of a disk"
                            : cluster_state_view(core->state)->n_pools > 0
                                ? "the storage cannot open its disks on this host: see 'drover events'"
-                               : "this host has no usable replica of one of its disks: see 'drover disk list'");
+                               : "this host's storage has no usable replica of a disk: see 'drover disk list'");
             core->hurry = true;
             host_wake_at(core, now_ms);
         }
