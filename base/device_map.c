@@ -241,6 +241,12 @@ int device_map_change(const char *name, const struct device_map_table *table, bo
     return error != 0 ? error : take_over(name, drain);
 }
 
+int device_map_swap(const char *name, const struct device_map_table *table)
+{
+    int error = load(name, table);
+    return error != 0 ? error : resume(name);
+}
+
 int device_map_suspend(const char *name)
 {
     struct request request;

@@ -337,6 +337,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/standby/standby_plan.c node-agent/decide/standby/standby_plan.h \
 	node-agent/decide/standby/standby_retention.c node-agent/decide/standby/standby_retention.h \
 	node-agent/decide/storage/barrier_flush.c node-agent/decide/storage/barrier_flush.h \
+	node-agent/decide/storage/trap_plan.c node-agent/decide/storage/trap_plan.h \
 	node-agent/decide/storage/disk_loss.c node-agent/decide/storage/disk_loss.h \
 	node-agent/decide/storage/disk_plan.c node-agent/decide/storage/disk_plan.h \
 	node-agent/decide/storage/ipsec_plan.c node-agent/decide/storage/ipsec_plan.h \

@@ -28,6 +28,7 @@ storage_libstorage_a_SOURCES = \
 	storage/disk/tracked_snapshot.c storage/disk/tracked_snapshot.h \
 	storage/disk/volume_head.c storage/disk/volume_head.h \
 	storage/drbd/discard_limit.c storage/drbd/discard_limit.h \
+	storage/drbd/error_trap.c storage/drbd/error_trap.h \
 	storage/drbd/drbd_control.c storage/drbd/drbd_control.h \
 	storage/drbd/drbd_debug.c storage/drbd/drbd_debug.h \
 	storage/drbd/drbd_metadata.c storage/drbd/drbd_metadata.h \

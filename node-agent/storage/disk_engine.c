@@ -30,6 +30,7 @@
 #define SPACE_SOON_MS 1000u /* where little is left */
 #define STATES_SIZE   (1u << 20)
 #define LOOK_AGAIN_MS 10000u
+#define TRAP_AGAIN_MS 5000u
 #define MEASURE_MS    (23u * 3600u * 1000u) /* so that a daily load does not meet every measurement */
 #define OPENED_MS     5000u   /* then people are told that the pool is being checked */
 #define OVERDUE_MS    900000u /* for that check, beyond twice its last duration */
@@ -53,6 +54,9 @@ struct disk {
     struct resync_pace pace;
     bool pace_unset; /* DRBD may have another one */
     bool skips_flushes; /* wanted; `state` has what DRBD does */
+    unsigned traps;     /* wanted */
+    bool traps_known, traps_unset;
+    bool fails_verifying; /* it became `failing` while the peer verified it, most likely by a bad sector */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
     uint64_t size_bytes, used_bytes; /* of its volume */
     struct drbd_state state;
@@ -87,6 +91,9 @@ struct disk_engine {
     bool pool_used; /* by others than disks */
     uint64_t file_pool_bytes;
     struct disk_job *pace_job;
+    struct disk_job *trap_job;
+    uint64_t trap_again_ms; /* after a failure */
+    bool trap_told;
     struct disk_job *measure_job;
     uint64_t measure_ms; /* of the next measurement */
     uint32_t sync_write_us;
@@ -609,6 +616,9 @@ static void on_space(void *owner, struct disk_job *job,
         struct disk *disk = find(engine, result->disks[i].uid);
         if (disk != NULL) {
             changed = changed || disk->failing != result->disks[i].failing;
+            if (!disk->failing && result->disks[i].failing) {
+                disk->fails_verifying = disk->state.verifying && !disk->state.primary;
+            }
             disk->used_bytes = result->disks[i].used_bytes;
             disk->failing = result->disks[i].failing;
         }
@@ -658,6 +668,53 @@ static void set_paces(struct disk_engine *engine)
     }
 }
 
+static bool needs_traps(const struct disk *disk)
+{
+    return disk->traps_known && disk->traps_unset && disk->job == NULL && disk->state.configured;
+}
+
+static void fill_traps(void *owner, struct disk_work_result *result)
+{
+    const struct disk_engine *engine = owner;
+    for (size_t i = 0; i < engine->disk_count; i++) {
+        struct disk *disk = engine->disks[i];
+        if (needs_traps(disk)) {
+            struct disk_found *found = &result->disks[result->count++];
+            *found = (struct disk_found){.minor = disk->minor, .traps = disk->traps};
+            memcpy(found->uid, disk->uid, sizeof(found->uid));
+            disk->traps_unset = false;
+        }
+    }
+}
+
+static void on_trapped(void *owner, struct disk_job *job, const struct disk_work_result *result)
+{
+    struct disk_engine *engine = owner;
+    bool failed = result->error.code != 0;
+    (void)job;
+    engine->trap_job = NULL;
+    if (failed && result->error.code != -EBUSY && !engine->trap_told) {
+        engine->trap_told = true;
+        engine->ops.note(engine->owner, result->error.text);
+    }
+    engine->trap_told &= failed;
+    engine->trap_again_ms = failed ? uv_now(engine->loop) + TRAP_AGAIN_MS : 0;
+    for (size_t i = 0; failed && i < engine->disk_count; i++) {
+        engine->disks[i]->traps_unset = true;
+    }
+}
+
+static void set_traps(struct disk_engine *engine)
+{
+    for (size_t i = 0; engine->trap_job == NULL && uv_now(engine->loop) >= engine->trap_again_ms && i < engine->disk_count; i++) {
+        if (needs_traps(engine->disks[i])) {
+            const struct disk_work work = work_of(engine, DISK_WORK_TRAPS);
+            (void)disk_job_start(engine->jobs, &work, fill_traps, on_trapped, engine, &engine->trap_job);
+            return;
+        }
+    }
+}
+
 void disk_engine_resume_disks(struct disk_engine *engine)
 {
     for (; engine != NULL && engine->first->closed == NULL; engine = engine->next) {
@@ -684,6 +741,16 @@ void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool 
     struct disk *disk = find_anywhere(engine, uid);
     if (disk != NULL) {
         disk->skips_flushes = skips;
+    }
+}
+
+void disk_engine_trap(struct disk_engine *engine, const char *uid, unsigned traps)
+{
+    struct disk *disk = find_anywhere(engine, uid);
+    if (disk != NULL) {
+        disk->traps_unset |= !disk->traps_known || disk->traps != traps;
+        disk->traps_known = true;
+        disk->traps = traps;
     }
 }
 
@@ -766,6 +833,7 @@ static void tick(struct disk_engine *engine)
     if (engine->disk_count > 0) {
         refresh(engine, false);
         set_paces(engine);
+        set_traps(engine);
     }
     uint64_t pause_ms = engine->fills || has_mapper_event(engine) ? SPACE_SOON_MS : SPACE_MS;
     if (engine->emptying[0] != '\0' && engine->pool_done != NULL &&
@@ -858,7 +926,7 @@ static void note_unreadable(struct disk *disk, const struct disk_work_result *re
         memcpy(disk->unreadable_device, result->unreadable, sizeof(disk->unreadable_device));
     }
     disk->gave_up = kind != DISK_ORDER_ATTACH &&
-                    (disk->gave_up || kind == DISK_ORDER_GIVE_UP || (disk->order.expendable && disk->failing));
+                    (disk->gave_up || kind == DISK_ORDER_GIVE_UP || (disk->order.expendable && disk->failing && !disk->fails_verifying));
 }
 
 static void on_ordered(void *owner, struct disk_job *job, const struct disk_work_result *result)
@@ -870,6 +938,7 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
     disk->last_order = disk->order.kind;
     disk->last = result->error;
     disk->may_be_paused |= result->error.code != 0;
+    disk->traps_unset |= disk->order.kind == DISK_ORDER_ATTACH || disk->order.kind == DISK_ORDER_CONNECT;
     listen_to(engine->first, result->events_group);
     if (result->error.code == 0 && disk->order.kind == DISK_ORDER_REMOVE) {
         drop(disk);

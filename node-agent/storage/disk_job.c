@@ -71,6 +71,7 @@ static uint32_t limit_ms(const struct disk_work *work)
     case DISK_WORK_SPACE:
     case DISK_WORK_PACE:
     case DISK_WORK_MEASURE:
+    case DISK_WORK_TRAPS:
         break;
     }
     return ORDER_MS;

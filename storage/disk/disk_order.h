@@ -43,6 +43,13 @@ enum disk_order_kind {
     DISK_ORDER_COMPARE,
 };
 
+/* The kinds of request whose errors DRBD does not see, whatever their status (storage/drbd/error_trap.h). */
+enum disk_trap {
+    DISK_TRAP_WRITES = 1,  /* they wait */
+    DISK_TRAP_READS = 2,   /* they wait */
+    DISK_TRAP_FLUSHES = 4, /* they succeed, so only while no data depends on a flush */
+};
+
 struct disk_order {
     enum disk_order_kind kind;
     const char *uid;
@@ -64,6 +71,7 @@ struct disk_order {
     bool forget;      /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
     bool checksums;   /* CONNECT, with `discard`: blocks that are equal on both sides are not rewritten */
     bool full_resync; /* DISCONNECT: a wrong peer may have cleared the bitmap, so the next resync ignores it */
+    bool traps;       /* CONNECT: DISK_TRAP_WRITES is in force before a new link */
     bool alone;
     bool expendable;                    /* the local replica is out of date, so its pending writes may fail */
     bool half_filled;                   /* PROMOTE, with `alone`: even if the replica is inconsistent */

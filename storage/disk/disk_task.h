@@ -37,6 +37,7 @@ enum disk_work_kind {
     DISK_WORK_SNAPSHOT,
     DISK_WORK_PACE,    /* of the disks whose `minor`, `pace` and `skips_flushes` the caller has put into the result */
     DISK_WORK_MEASURE, /* pool_speed.h */
+    DISK_WORK_TRAPS,   /* of the disks whose `uid`, `minor` and `traps` the caller has put into the result */
 };
 
 /* A disk with a replica on this host. */
@@ -76,6 +77,7 @@ struct disk_found {
     char own_address[INET6_ADDRSTRLEN];
     struct resync_pace pace;
     bool skips_flushes;
+    unsigned traps; /* enum disk_trap */
     uint64_t compare_index, compared_bytes; /* as in disk_seen */
 };
 

@@ -6,11 +6,8 @@
  *   /dev/drbdMINOR      both copies
  *   drover-UID-data     the rest of the volume
  *   drover-UID-meta     its beginning: DRBD's metadata, so that what the guest writes never looks like data of this host's
- *   drover-UID-low      turns errors into waiting (dm-multipath), so that the other side notices
+ *   drover-UID-low      turns errors into waiting, with the two layers below it (error_trap.h)
  *   drover/drover-UID   thin volume
- *
- * dm-multipath passes medium and target errors on (docs/known-issues.md). No other layer of Linux 6.12 holds them safely: a dm-raid
- * mirror with one leg loses discards and hides failed flushes, and dm-mirror cannot undo an interrupted suspend.
  */
 #include "storage/disk/disk_work.h"
 
@@ -42,6 +39,7 @@
 #include "storage/drbd/drbd_control.h"
 #include "storage/drbd/drbd_debug.h"
 #include "storage/drbd/drbd_metadata.h"
+#include "storage/drbd/error_trap.h"
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_exchange.h"
@@ -291,19 +289,6 @@ static int map_error(struct step *step, const char *name, int error)
                      name, strerror(-error));
 }
 
-static void low_table(const struct device_map_info *volume, char *text, size_t size,
-                      struct device_map_table *ret_table)
-{
-    (void)snprintf(text, size,
-                   "3 queue_if_no_path queue_mode bio 0 1 1 round-robin 0 1 1 %u:%u 1",
-                   volume->major, volume->minor);
-    *ret_table = (struct device_map_table){
-        .target = "multipath",
-        .parameters = text,
-        .sectors = device_map_bytes(volume->major, volume->minor) / SECTOR,
-    };
-}
-
 static void slice_table(const struct device_map_info *below, uint64_t start,
                         uint64_t bytes, char *text, size_t size,
                         struct device_map_table *ret_table)
@@ -346,7 +331,7 @@ static int make_data(struct step *step, const struct device_map_info *volume, co
     (void)snprintf(uuid, sizeof(uuid), "DROVER-DATA-%s", step->order->uid);
     int error = borrowed < 0 ? borrowed : device_map_create(step->names.data.text, uuid, &table, ret_data);
     if (borrowed != 0) {
-        low_table(volume, text, sizeof(text), &table);
+        table = error_trap_low_table(volume, text);
         int returned = device_map_change(step->names.low.text, &table, false);
         error = error != 0 ? error : returned;
     }
@@ -366,6 +351,17 @@ static int stop_queueing(const struct step *step)
     return device_map_message(step->names.low.text, "fail_if_no_path");
 }
 
+static int set_traps(const struct disk_work *work, const char *uid, unsigned traps)
+{
+    struct device_map_info volume;
+    CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + TOOL_MS);
+    if (lock < 0) {
+        return lock;
+    }
+    bool active = work->pool->ops->device(work->pool, name_of_replica(uid).text, &volume) == 0;
+    return active ? error_trap_set(work->folder, uid, &volume, traps) : 0;
+}
+
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
                        struct device_map_info *ret_data)
 {
@@ -383,7 +379,7 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
                              step->order->name != NULL ? step->order->name : uid);
         }
     }
-    low_table(&volume, text, sizeof(text), &table);
+    table = error_trap_low_table(&volume, text);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-LOW-%s", uid);
     CLEANUP(cleanup_fd) int lock = lock_low(step);
     int error = lock < 0 ? lock : device_map_create(step->names.low.text, uuid, &table, &low);
@@ -667,6 +663,11 @@ static int attach(struct step *step)
     if (error != 0) {
         return error;
     }
+    /* A resync may follow, whose flushes must not fail unnoticed. */
+    error = error_trap_exists(step->order->uid) ? set_traps(step->work, step->order->uid, step->order->alone ? 0 : DISK_TRAP_WRITES) : 0;
+    if (error != 0) {
+        return fail(step, error, "cannot use its replica");
+    }
     disk_pool_queue_when_full();
     discard_limit_set(&data);
     (void)snprintf(data_path, sizeof(data_path), "/dev/dm-%u", data.minor);
@@ -836,6 +837,9 @@ static int connect_it(struct step *step)
     }
     if (error == 0 && new_generation) {
         error = drbd_new_generation(&step->control, step->names.minor, false);
+    }
+    if (error == 0 && order->traps) { /* two replicas without it are safer than one; droverd repeats it, and reports a failure */
+        (void)set_traps(step->work, order->uid, DISK_TRAP_WRITES);
     }
     error = error != 0 ? error
                        : drbd_connect(&step->control, step->names.resource.text, &own, &peer,
@@ -1044,7 +1048,8 @@ static int resume(struct step *step)
 static int detach(struct step *step)
 {
     char note[512];
-    const char *const layers[] = {step->names.data.text, step->names.meta.text, step->names.low.text};
+    const struct storage_name route = name_of_layer(step->order->uid, "-route"), raid = name_of_layer(step->order->uid, "-raid");
+    const char *const layers[] = {step->names.data.text, step->names.meta.text, step->names.low.text, route.text, raid.text};
     struct drbd_device device;
     let_writes_fail(step);
     int error = demote(step);
@@ -1062,6 +1067,8 @@ static int detach(struct step *step)
     (void)unlink(note); /* only others' devices matter to it */
     (void)unlink(error_mark(step, "").text);
     (void)unlink(error_mark(step, ".taken").text);
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    (void)lock; /* keeps set_traps() from creating a layer anew; without it, the removal of the volume may fail once */
     for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
         error = device_map_remove(layers[i]);
         if (error != 0) {
@@ -1083,12 +1090,11 @@ static int grow_layers(struct step *step)
     }
     int error = find_volume(step, &volume);
     if (error == 0) {
-        low_table(&volume, text, sizeof(text), &table);
         CLEANUP(cleanup_fd) int lock = lock_low(step);
-        error = lock < 0 ? lock : device_map_change(step->names.low.text, &table, false);
+        error = lock < 0 ? lock : error_trap_grow(step->order->uid, &volume);
     }
     if (error == 0) {
-        slice_table(&low, META_BYTES, table.sectors * SECTOR - META_BYTES, text,
+        slice_table(&low, META_BYTES, device_map_bytes(volume.major, volume.minor) - META_BYTES, text,
                     sizeof(text), &table);
         disk_pause_limit(QUIET_MS); /* a request may wait for a repair, which needs this order's lock */
         error = device_map_change(step->names.data.text, &table, false);
@@ -1494,7 +1500,8 @@ static bool try_again(const struct storage_pool *pool, const char *uid)
         return false;
     }
     if (pool->ops->device(pool, name_of_replica(uid).text, &volume) == 0 && read_volume(pool, uid) == 0) {
-        (void)snprintf(message, sizeof(message), "reinstate_path %u:%u", volume.major, volume.minor);
+        const struct device_map_info path = error_trap_path(uid, &volume);
+        (void)snprintf(message, sizeof(message), "reinstate_path %u:%u", path.major, path.minor);
         (void)device_map_message(low.text, message); /* else the next time */
     }
     return true;
@@ -1745,6 +1752,37 @@ static int set_paces(const struct disk_work_result *result)
     return error;
 }
 
+/* A command may have connected the replica since droverd saw it without a link. */
+static int clear_traps(const struct disk_work *work, const struct disk_found *disk)
+{
+    struct drbd_state state;
+    if (!error_trap_exists(disk->uid)) {
+        return 0;
+    }
+    CLEANUP(cleanup_fd) int lock = disk_pause_lock(work->folder, disk->uid, disk_pause_now_ms() + QUIET_TRY_MS);
+    if (lock < 0) {
+        return lock;
+    }
+    return disk_work_read_state(disk->minor, &state) == 0 && state.link == DRBD_LINK_ALONE ? set_traps(work, disk->uid, 0) : 0;
+}
+
+static int set_all_traps(const struct disk_work *work, struct disk_work_result *result)
+{
+    int error = 0;
+    for (size_t i = 0; i < result->count; i++) {
+        const struct disk_found *disk = &result->disks[i];
+        int rv = disk->traps != 0 ? set_traps(work, disk->uid, disk->traps) : clear_traps(work, disk);
+        if (rv == -EBUSY) {
+            error = error != 0 ? error : rv;
+        } else if (rv != 0) {
+            error = error_set(&result->error, rv,
+                              "DRBD resource drover-%s: cannot set up the layers that hold drive errors (%s): run `drover node check`",
+                              disk->uid, strerror(-rv));
+        }
+    }
+    return error;
+}
+
 static int run(const struct disk_work *work, struct disk_work_result *result)
 {
     struct step step = {.work = work,
@@ -1777,6 +1815,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_PACE:
         (void)set_helper(&step); /* the first job after an update; each order tries again */
         return set_paces(result);
+    case DISK_WORK_TRAPS:
+        return set_all_traps(work, result);
     case DISK_WORK_MEASURE:
         pool_measure(work->pool, pool_directory(work->pool, work->folder).path, false);
         result->sync_write_us = pool_sync_write_us(pool_directory(work->pool, work->folder).path);

@@ -360,7 +360,7 @@ static void read_action(struct tool *tool, const char *word)
 
 int main(int count, char **words)
 {
-    struct tool tool = {0};
+    struct tool tool = {.order.traps = true};
     const struct disk_engine_ops ops = {.changed = on_changed, .note = on_note};
     if (count < 3) {
         (void)fprintf(stderr, "usage: disk_tool FOLDER ORDER UID ...\n");

@@ -40,6 +40,7 @@
 #include "node-agent/decide/storage/pool_plan.h"
 #include "node-agent/decide/storage/resync_rate.h"
 #include "node-agent/decide/storage/space_report.h"
+#include "node-agent/decide/storage/trap_plan.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
 #include "node-agent/storage/detach_evidence.h"
@@ -1292,6 +1293,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     set_pace(disks, disk, seen.leads);
     disk_engine_skip_flushes(part->engine, disk->uid,
                              barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
+    disk_engine_trap(part->engine, disk->uid, trap_plan_make(cluster_state_view(context->state), disk, &seen, view.host_id));
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;

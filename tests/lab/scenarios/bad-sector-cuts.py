@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 COVERS = ("node-agent/decide/storage", "node-agent/storage", "storage/disk", "consensus/commands/storage")
 FRESH = SPOILS = LONG = True
 cuts = importlib.import_module("scenarios.disk-recovery-cuts")
-# DRBD sees this error as it does a medium error, which the layer below would pass on. It ends with the boot.
+# This error arises above the layers that would hold it. It ends with the boot.
 SPOIL = """set -e
 set -- $(dmsetup table {name})
 printf '0 {at} linear %s %d\\n{at} 8 error\\n{after} %d linear %s %d\\n' $4 $5 $(($2 - {after})) $4 $(($5 + {after})) | dmsetup load {name}

@@ -278,6 +278,9 @@ static void drbd_9_is_weak(void **state)
     put("/sys/module/tun/refcnt", "0");
     put("/sys/module/drbd/refcnt", "0");
     put("/sys/module/dm_thin_pool/refcnt", "0");
+    put("/sys/module/dm_raid/refcnt", "0");
+    put("/sys/module/raid1/refcnt", "0");
+    put("/sys/module/dm_delay/refcnt", "0");
     put("/sys/module/xfrm_user/refcnt", "0");
     put("/sys/module/esp4/refcnt", "0");
     put("/proc/drbd", "version: 9.2.12 (api:2/proto:118-122)");

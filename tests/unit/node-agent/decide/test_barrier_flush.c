@@ -3,6 +3,7 @@
 
 #include "node-agent/decide/storage/barrier_flush.h"
 #include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/trap_plan.h"
 
 /* An unattached disk that is in sync on hosts 1 and 2, and a VM of this release on host 2. */
 struct fixture {
@@ -74,12 +75,38 @@ static void test_a_writer_of_an_older_release_keeps_it(void **state)
     assert_false(FLUSHES(f.vm.discs_optional = false, f.vm.owner_host_id = 0));
 }
 
+#define TRAPS(...) (init(&f), f.vm.vm_id = f.disk.vm_id = 9, __VA_ARGS__, trap_plan_make(&f.record, &f.disk, &f.seen, 1))
+
+static void test_errors_are_trapped_while_a_peer_could_acknowledge(void **state)
+{
+    struct fixture f;
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 2), DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 1), DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 0), DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING), DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 1, f.seen.link = DISK_LINK_WAITS), DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.seen.link = DISK_LINK_OFF), 0);
+    assert_int_equal(TRAPS(f.record.level = 3), 0);
+}
+
+static void test_errors_pass_where_data_depends_on_them(void **state)
+{
+    struct fixture f;
+    assert_int_equal(TRAPS(f.seen.own = DISK_DATA_EMPTY), DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.other.given_up = true, f.seen.other = DISK_DATA_UNKNOWN), DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.other.state = DROVER__COPY_STATE__COPY_STATE_FILLING, f.seen.other = DISK_DATA_EMPTY),
+                     DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.disk.writes_durable = false), DISK_TRAP_WRITES | DISK_TRAP_READS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replicas_in_sync_need_no_flush),
         cmocka_unit_test(test_a_resync_that_may_come_keeps_it),
         cmocka_unit_test(test_a_writer_of_an_older_release_keeps_it),
+        cmocka_unit_test(test_errors_are_trapped_while_a_peer_could_acknowledge),
+        cmocka_unit_test(test_errors_pass_where_data_depends_on_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

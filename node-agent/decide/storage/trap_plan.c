@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node-agent/decide/storage/trap_plan.h"
+
+#include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
+#include "node-agent/decide/storage/disk_plan.h"
+
+/*
+ * A verification reads this replica, and an error would detach it under the peer's writes. On the writer's own host, DRBD's helper
+ * holds them. A resync's target is included as soon as it is complete, because the log may record that at any moment.
+ */
+static bool serves_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
+                          uint64_t host_id)
+{
+    const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
+    if (other == NULL || other->state != COPY_STATE(CURRENT) || other->given_up || seen->own != DISK_DATA_WHOLE) {
+        return false;
+    }
+    long at = record_vm_position(record, disk->vm_id);
+    return disk->task != NULL ? disk->task->host_id == other->host_id : at >= 0 && record->vms[at]->owner_host_id == other->host_id;
+}
+
+/* DRBD flushes before it writes its metadata. That protects only writes without FUA: a resync's, its bitmap's and an older VM's. */
+static bool needs_no_flush(const Drover__DiskRecord *disk, const struct disk_seen *seen)
+{
+    return disk->writes_durable && seen->link == DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE && seen->other != DISK_DATA_UNKNOWN;
+}
+
+unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
+                        uint64_t host_id)
+{
+    if (record->level < TRAP_PLAN_LEVEL || seen->link == DISK_LINK_OFF) {
+        return 0; /* without a peer, a failed write is not acknowledged */
+    }
+    unsigned reads = serves_writer(record, disk, seen, host_id) ? DISK_TRAP_READS : 0;
+    unsigned flushes = needs_no_flush(disk, seen) ? DISK_TRAP_FLUSHES : 0;
+    return DISK_TRAP_WRITES | reads | flushes;
+}

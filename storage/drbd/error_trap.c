@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/drbd/error_trap.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/disk/disk_order.h"
+#include "storage/disk/disk_pause.h"
+#include "storage/name.h"
+
+#define SECTOR   512u
+#define DRAIN_MS 5000u /* for the requests in flight, while new ones wait */
+
+static uint64_t sectors_of(const struct device_map_info *device)
+{
+    return device_map_bytes(device->major, device->minor) / SECTOR;
+}
+
+static bool find_layer(const char *disk_uid, const char *suffix, struct device_map_info *ret_layer)
+{
+    return device_map_info(name_of_layer(disk_uid, suffix).text, ret_layer) == 0 && ret_layer->active;
+}
+
+struct device_map_table error_trap_low_table(const struct device_map_info *path, char text[ERROR_TRAP_TABLE_SIZE])
+{
+    (void)snprintf(text, ERROR_TRAP_TABLE_SIZE, "3 queue_if_no_path queue_mode bio 0 1 1 round-robin 0 1 1 %u:%u 1", path->major,
+                   path->minor);
+    return (struct device_map_table){.target = "multipath", .parameters = text, .sectors = sectors_of(path)};
+}
+
+static bool is_path(const char *disk_uid, const struct device_map_info *device)
+{
+    char text[2 * ERROR_TRAP_TABLE_SIZE];
+    return device_map_parameters(name_of_layer(disk_uid, "-low").text, text, sizeof(text)) == 0 &&
+           strstr(text, name_format(" %u:%u ", device->major, device->minor).text) != NULL;
+}
+
+struct device_map_info error_trap_path(const char *disk_uid, const struct device_map_info *volume)
+{
+    struct device_map_info route;
+    return find_layer(disk_uid, "-route", &route) && is_path(disk_uid, &route) ? route : *volume;
+}
+
+bool error_trap_exists(const char *disk_uid)
+{
+    struct device_map_info route;
+    return find_layer(disk_uid, "-route", &route);
+}
+
+/* Creates the layer, or gives it this table. `same`: only its size may differ. */
+static int put_layer(const char *disk_uid, const char *suffix, const struct device_map_table *table, bool same,
+                     struct device_map_info *ret_layer)
+{
+    const struct storage_name name = name_of_layer(disk_uid, suffix);
+    if (!find_layer(disk_uid, suffix, ret_layer)) {
+        return device_map_create(name.text, name_format("DROVER-TRAP%s-%s", suffix, disk_uid).text, table, ret_layer);
+    }
+    if (same && sectors_of(ret_layer) == table->sectors) {
+        return 0;
+    }
+    disk_pause_limit(DRAIN_MS);
+    int error = device_map_swap(name.text, table);
+    disk_pause_unlimit();
+    return error;
+}
+
+/* Without metadata, the array stores nothing. It never drops its last member. */
+static int put_raid(const char *disk_uid, const struct device_map_info *volume, struct device_map_info *ret_raid)
+{
+    const struct storage_name text = name_format("raid1 2 0 nosync 1 - %u:%u", volume->major, volume->minor);
+    const struct device_map_table table = {.target = "raid", .parameters = text.text, .sectors = sectors_of(volume)};
+    return put_layer(disk_uid, "-raid", &table, true, ret_raid);
+}
+
+static int put_route(const char *disk_uid, const char *parameters, const struct device_map_info *raid,
+                     struct device_map_info *ret_route)
+{
+    char old[ERROR_TRAP_TABLE_SIZE] = "";
+    const struct device_map_table table = {.target = "delay", .parameters = parameters, .sectors = sectors_of(raid)};
+    (void)device_map_parameters(name_of_layer(disk_uid, "-route").text, old, sizeof(old)); /* else it is new */
+    return put_layer(disk_uid, "-route", &table, strcmp(old, parameters) == 0, ret_route);
+}
+
+static int change_path(const char *folder, const char *disk_uid, const struct device_map_info *route)
+{
+    char text[ERROR_TRAP_TABLE_SIZE];
+    const struct device_map_table table = error_trap_low_table(route, text);
+    int error = disk_pause_hold(folder, disk_uid);
+    error = error != 0 ? error : device_map_swap(name_of_layer(disk_uid, "-low").text, &table);
+    disk_pause_release(folder, disk_uid);
+    return error;
+}
+
+int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps)
+{
+    struct device_map_info low, raid, route;
+    if (!find_layer(disk_uid, "-low", &low) || (traps == 0 && !error_trap_exists(disk_uid))) {
+        return 0;
+    }
+    int error = put_raid(disk_uid, volume, &raid);
+    if (error != 0) {
+        return error;
+    }
+    const struct device_map_info *reads = (traps & DISK_TRAP_READS) != 0 ? &raid : volume;
+    const struct device_map_info *writes = (traps & DISK_TRAP_WRITES) != 0 ? &raid : volume;
+    const struct device_map_info *flushes = (traps & DISK_TRAP_FLUSHES) != 0 ? &raid : volume;
+    const struct storage_name parameters = name_format("%u:%u 0 0 %u:%u 0 0 %u:%u 0 0", reads->major, reads->minor, writes->major,
+                                                       writes->minor, flushes->major, flushes->minor);
+    error = put_route(disk_uid, parameters.text, &raid, &route);
+    return error != 0 || is_path(disk_uid, &route) ? error : change_path(folder, disk_uid, &route);
+}
+
+int error_trap_grow(const char *disk_uid, const struct device_map_info *volume)
+{
+    char text[ERROR_TRAP_TABLE_SIZE];
+    struct device_map_info raid, route;
+    int error = 0;
+    if (error_trap_exists(disk_uid)) {
+        error = device_map_parameters(name_of_layer(disk_uid, "-route").text, text, sizeof(text));
+        error = error != 0 ? error : put_raid(disk_uid, volume, &raid);
+        error = error != 0 ? error : put_route(disk_uid, text, &raid, &route);
+    }
+    const struct device_map_info path = error_trap_path(disk_uid, volume);
+    const struct device_map_table table = error_trap_low_table(&path, text);
+    return error != 0 ? error : device_map_change(name_of_layer(disk_uid, "-low").text, &table, false);
+}

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A drive reports hardware errors while no droverd can react: for the peer's reads in a verification, and for writes on either host.
+
+No write is acknowledged until the log has that replica as out of date, so a crash at any moment loses nothing."""
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import TYPE_CHECKING
+
+from lab import bad_drive, own_disks, replica_moves
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from lab.host import Host
+    from lab.scenario import Scenario
+
+COVERS = ("storage/disk", "storage/drbd", "node-agent/storage", "node-agent/decide/storage")
+FRESH = SPOILS = LONG = True
+MEMORY_MIB = bad_drive.MEMORY_MIB
+PLACE, UNREPORTED_S = 40, 3
+WRITE = "0x2a"  # the SCSI command
+RULES = "$(ls -d /sys/kernel/debug/scsi_debug/[0-9]*)/error"
+
+
+@contextlib.contextmanager
+def rejecting(host: Host) -> Iterator[None]:
+    host.run("mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug")
+    host.run(f"echo 2 -1000000 {WRITE} 0 0 0x2 0x4 0x44 0 > {RULES}")  # sense: hardware error, internal target failure
+    yield
+    host.run(f"echo - 2 {WRITE} > {RULES}")
+
+
+@contextlib.contextmanager
+def unreported(drive: bad_drive.BadDrive) -> Iterator[None]:
+    for host in (drive.host, drive.peer):
+        host.run("pkill -STOP -x droverd")
+    try:
+        yield
+    finally:
+        for host in (drive.host, drive.peer):
+            host.run("pkill -CONT -x droverd")
+
+
+def start_write(drive: bad_drive.BadDrive, place: int) -> None:
+    drive.host.run(f"rm -f /run/done; yes {place} | head -c 4096 > /run/block; (dd if=/run/block of={drive.device} bs=4k seek={place * 256} "
+                   "oflag=direct,dsync && touch /run/done) >/dev/null 2>&1 &")
+
+
+def check_attached(drive: bad_drive.BadDrive) -> None:
+    state = drive.host.run("cat /proc/drbd").out
+    drive.s.check_safety("ds:UpToDate/UpToDate" in state, f"a replica was detached before the log knew: {state}")
+
+
+def wait_in_sync(drive: bad_drive.BadDrive) -> None:
+    drive.wait_states({drive.host: "current", drive.peer: "current"})
+    for host in (drive.host, drive.peer):  # until flushes take the same path as writes
+        host.run(f"until dmsetup table {drive.device}-route | awk '{{exit $7 != $10}}' && grep -q wo:d /proc/drbd; do sleep 0.3; done", timeout=60)
+
+
+def reject_write(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
+    s = drive.s
+    s.say(f"the drive of {victim.name} rejects writes")
+    with contextlib.ExitStack() as errors:
+        with unreported(drive):
+            errors.enter_context(rejecting(victim))
+            start_write(drive, place)
+            time.sleep(UNREPORTED_S)
+            s.check_safety(drive.host.run("test -e /run/done", check=False).status != 0, "a write was acknowledged by one replica")
+            check_attached(drive)
+        began = time.monotonic()
+        drive.host.run("until [ -e /run/done ]; do sleep 0.1; done", timeout=60)
+        s.figure("peer_write_s" if victim is drive.peer else "own_write_s", time.monotonic() - began)
+        s.check_safety(victim.name not in replica_moves.in_sync(own_disks.disk(s, drive.guest)), "the log has the stale replica as in sync")
+
+
+def verify_bad_sector(drive: bad_drive.BadDrive) -> None:
+    """The verification reaches the sector only after droverd was stopped."""
+    s = drive.s
+    drive.spoil(PLACE, drive.peer)
+    with unreported(drive):
+        drive.host.run(f"drbdsetup verify 10000 --start={PLACE * 2048} --stop={(PLACE + 1) * 2048}")
+        drive.peer.run("until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1", timeout=30)
+        check_attached(drive)
+    drive.wait("the peer is out of date", lambda _: bool(drive.events("disk.behind")))
+    drive.wait("the bad sector is reported", lambda _: any(drive.peer.name in text for text in drive.events("disk.unreadable")))
+    read = f"dd if=/dev/mapper/drover-drover--{drive.device.rpartition('-')[2]} of=/dev/null bs=4k count=1 iflag=direct"
+    drive.peer.run(f"until {read} skip={(bad_drive.drive.HEAD_MIB + PLACE) * 256}; do sleep 3; done", timeout=180)
+    wait_in_sync(drive)
+    drive.check_replica_has(drive.peer, PLACE)
+    drive.peer.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts")
+    s.say("the sector is repaired")
+
+
+def run(s: Scenario) -> None:
+    drive = bad_drive.BadDrive(s, on_peer_too=True)
+    drive.guest.writer.patience_s = 120
+    s.cluster.ask("cluster", "set", "heal-after", "60")
+    s.cluster.prefer(drive.third)
+    for place in range(PLACE, PLACE + 3):  # a write to a new chunk would fail in the pool's metadata first
+        drive.write(place, "old" if place > PLACE else "")
+    wait_in_sync(drive)
+    verify_bad_sector(drive)
+
+    reject_write(drive, drive.peer, PLACE + 1)
+    wait_in_sync(drive)
+    drive.check_replica_has(drive.peer, PLACE + 1)
+
+    reject_write(drive, drive.host, PLACE + 2)
+    s.cluster.wait_vm(drive.guest.name, lambda vm: vm["host"] == drive.peer.name, 120)
+    drive.check_replica_has(drive.peer, PLACE + 2)
+    wait_in_sync(drive)
+    drive.check_replica_has(drive.host, PLACE + 2)
+    s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
+    replica_moves.check_records(s, drive.guest)
+    s.check_no_resets()
