@@ -56,6 +56,7 @@ struct disk {
     bool skips_flushes; /* wanted; `state` has what DRBD does */
     unsigned traps;     /* wanted */
     bool traps_known, traps_unset;
+    uint64_t trap_again_ms; /* after a failure */
     bool fails_verifying; /* it became `failing` while the peer verified it, most likely by a bad sector */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
     uint64_t size_bytes, used_bytes; /* of its volume */
@@ -92,7 +93,6 @@ struct disk_engine {
     uint64_t file_pool_bytes;
     struct disk_job *pace_job;
     struct disk_job *trap_job;
-    uint64_t trap_again_ms; /* after a failure */
     bool trap_told;
     struct disk_job *measure_job;
     uint64_t measure_ms; /* of the next measurement */
@@ -670,7 +670,8 @@ static void set_paces(struct disk_engine *engine)
 
 static bool needs_traps(const struct disk *disk)
 {
-    return disk->traps_known && disk->traps_unset && disk->job == NULL && disk->state.configured;
+    return disk->traps_known && disk->traps_unset && disk->job == NULL && disk->state.configured &&
+           uv_now(disk->engine->loop) >= disk->trap_again_ms;
 }
 
 static void fill_traps(void *owner, struct disk_work_result *result)
@@ -690,23 +691,24 @@ static void fill_traps(void *owner, struct disk_work_result *result)
 static void on_trapped(void *owner, struct disk_job *job, const struct disk_work_result *result)
 {
     struct disk_engine *engine = owner;
-    bool failed = result->error.code != 0;
     (void)job;
     engine->trap_job = NULL;
-    if (failed && result->error.code != -EBUSY && !engine->trap_told) {
-        engine->trap_told = true;
+    if (result->error.code != 0 && !engine->trap_told) {
         engine->ops.note(engine->owner, result->error.text);
     }
-    engine->trap_told &= failed;
-    engine->trap_again_ms = failed ? uv_now(engine->loop) + TRAP_AGAIN_MS : 0;
-    for (size_t i = 0; failed && i < engine->disk_count; i++) {
-        engine->disks[i]->traps_unset = true;
+    engine->trap_told = result->error.code != 0;
+    for (size_t i = 0; i < result->count; i++) {
+        struct disk *disk = find(engine, result->disks[i].uid);
+        if (disk != NULL && !result->disks[i].traps_set) {
+            disk->traps_unset = true;
+            disk->trap_again_ms = uv_now(engine->loop) + TRAP_AGAIN_MS;
+        }
     }
 }
 
 static void set_traps(struct disk_engine *engine)
 {
-    for (size_t i = 0; engine->trap_job == NULL && uv_now(engine->loop) >= engine->trap_again_ms && i < engine->disk_count; i++) {
+    for (size_t i = 0; engine->trap_job == NULL && i < engine->disk_count; i++) {
         if (needs_traps(engine->disks[i])) {
             const struct disk_work work = work_of(engine, DISK_WORK_TRAPS);
             (void)disk_job_start(engine->jobs, &work, fill_traps, on_trapped, engine, &engine->trap_job);
@@ -938,7 +940,8 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
     disk->last_order = disk->order.kind;
     disk->last = result->error;
     disk->may_be_paused |= result->error.code != 0;
-    disk->traps_unset |= disk->order.kind == DISK_ORDER_ATTACH || disk->order.kind == DISK_ORDER_CONNECT;
+    disk->traps_unset |= disk->order.kind == DISK_ORDER_ATTACH || disk->order.kind == DISK_ORDER_CONNECT ||
+                         disk->order.kind == DISK_ORDER_DISCONNECT;
     listen_to(engine->first, result->events_group);
     if (result->error.code == 0 && disk->order.kind == DISK_ORDER_REMOVE) {
         drop(disk);

@@ -78,6 +78,7 @@ struct disk_found {
     struct resync_pace pace;
     bool skips_flushes;
     unsigned traps; /* enum disk_trap */
+    bool traps_set;
     uint64_t compare_index, compared_bytes; /* as in disk_seen */
 };
 

@@ -344,17 +344,17 @@ static int lock_low(const struct step *step)
 }
 
 /* dm-multipath refuses messages while a repair holds it. */
-static int stop_queueing(const struct step *step)
+static int set_queueing(const struct step *step, bool queues)
 {
     CLEANUP(cleanup_fd) int lock = lock_low(step);
     (void)lock; /* without it, the message may still arrive */
-    return device_map_message(step->names.low.text, "fail_if_no_path");
+    return device_map_message(step->names.low.text, queues ? "queue_if_no_path" : "fail_if_no_path");
 }
 
-static int set_traps(const struct disk_work *work, const char *uid, unsigned traps)
+static int set_traps(const struct disk_work *work, const char *uid, unsigned traps, uint32_t lock_ms)
 {
     struct device_map_info volume;
-    CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + TOOL_MS);
+    CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + lock_ms);
     if (lock < 0) {
         return lock;
     }
@@ -664,7 +664,8 @@ static int attach(struct step *step)
         return error;
     }
     /* A resync may follow, whose flushes must not fail unnoticed. */
-    error = error_trap_exists(step->order->uid) ? set_traps(step->work, step->order->uid, step->order->alone ? 0 : DISK_TRAP_WRITES) : 0;
+    unsigned traps = step->order->alone ? 0 : DISK_TRAP_WRITES;
+    error = error_trap_exists(step->order->uid) ? set_traps(step->work, step->order->uid, traps, TOOL_MS) : 0;
     if (error != 0) {
         return fail(step, error, "cannot use its replica");
     }
@@ -839,8 +840,9 @@ static int connect_it(struct step *step)
         error = drbd_new_generation(&step->control, step->names.minor, false);
     }
     if (error == 0 && order->traps) { /* two replicas without it are safer than one; droverd repeats it, and reports a failure */
-        (void)set_traps(step->work, order->uid, DISK_TRAP_WRITES);
+        (void)set_traps(step->work, order->uid, DISK_TRAP_WRITES, TOOL_MS);
     }
+    error = error != 0 ? error : set_queueing(step, true); /* the end of an interrupted resync has turned it off */
     error = error != 0 ? error
                        : drbd_connect(&step->control, step->names.resource.text, &own, &peer,
                                       &settings);
@@ -854,7 +856,7 @@ static int connect_it(struct step *step)
 static void let_writes_fail(struct step *step)
 {
     if (step->order->expendable) {
-        (void)stop_queueing(step); /* not there: nothing waits */
+        (void)set_queueing(step, false); /* not there: nothing waits */
     }
 }
 
@@ -873,6 +875,10 @@ static int disconnect(struct step *step)
     int error = find_device(step, &device);
     if (error != 0 || device.own.size == 0) {
         return error;
+    }
+    if (!step->order->expendable && !is_live(step) && error_trap_exists(step->order->uid)) {
+        /* DRBD waits for a verification's read, and its bitmap depends on flushes from now on. droverd repeats it. */
+        (void)set_traps(step->work, step->order->uid, DISK_TRAP_WRITES, QUIET_TRY_MS);
     }
     error = end_link(step, &device, step->order->expendable); /* a copy that counts may be needed for a VM at once */
     return error != 0 ? fail(step, error, "cannot disconnect it") : 0;
@@ -1026,7 +1032,7 @@ static int give_up(struct step *step)
     if (error != 0) {
         return error;
     }
-    (void)stop_queueing(step);
+    (void)set_queueing(step, false);
     error = when_quiet(step, detach_drbd);
     return error != 0 ? fail(step, error, "cannot abandon its local replica") : 0;
 }
@@ -1763,18 +1769,17 @@ static int clear_traps(const struct disk_work *work, const struct disk_found *di
     if (lock < 0) {
         return lock;
     }
-    return disk_work_read_state(disk->minor, &state) == 0 && state.link == DRBD_LINK_ALONE ? set_traps(work, disk->uid, 0) : 0;
+    return disk_work_read_state(disk->minor, &state) == 0 && state.link == DRBD_LINK_ALONE ? set_traps(work, disk->uid, 0, QUIET_TRY_MS) : 0;
 }
 
 static int set_all_traps(const struct disk_work *work, struct disk_work_result *result)
 {
     int error = 0;
     for (size_t i = 0; i < result->count; i++) {
-        const struct disk_found *disk = &result->disks[i];
-        int rv = disk->traps != 0 ? set_traps(work, disk->uid, disk->traps) : clear_traps(work, disk);
-        if (rv == -EBUSY) {
-            error = error != 0 ? error : rv;
-        } else if (rv != 0) {
+        struct disk_found *disk = &result->disks[i];
+        int rv = disk->traps != 0 ? set_traps(work, disk->uid, disk->traps, QUIET_TRY_MS) : clear_traps(work, disk);
+        disk->traps_set = rv == 0;
+        if (rv != 0 && rv != -EBUSY) {
             error = error_set(&result->error, rv,
                               "DRBD resource drover-%s: cannot set up the layers that hold drive errors (%s): run `drover node check`",
                               disk->uid, strerror(-rv));

@@ -6,18 +6,24 @@
 #include "node-agent/decide/storage/disk_plan.h"
 
 /*
- * A verification reads this replica, and an error would detach it under the peer's writes. On the writer's own host, DRBD's helper
- * holds them. A resync's target is included as soon as it is complete, because the log may record that at any moment.
+ * A verification reads this replica, and an error would detach it under the peer's writes. The peer does not wait for this host, so
+ * the trap is set before it starts to write. On the writer's own host, DRBD's helper holds the writes.
  */
-static bool serves_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
-                          uint64_t host_id)
+static bool may_serve_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
+                             uint64_t host_id)
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
     if (other == NULL || other->state != COPY_STATE(CURRENT) || other->given_up || seen->own != DISK_DATA_WHOLE) {
         return false;
     }
     long at = record_vm_position(record, disk->vm_id);
-    return disk->task != NULL ? disk->task->host_id == other->host_id : at >= 0 && record->vms[at]->owner_host_id == other->host_id;
+    const Drover__VmRecord *vm = at >= 0 ? record->vms[at] : NULL;
+    uint64_t writer_id = disk->task != NULL ? disk->task->host_id : vm != NULL ? vm->owner_host_id : 0;
+    if (writer_id == host_id) {
+        return vm != NULL && vm->migration != NULL && disk->verify_index != 0;
+    }
+    /* Without a writer the error may pass, which starts the repair. After the peer's failure, a detach would bar the failover. */
+    return writer_id != 0 || !seen->failing || seen->link != DISK_LINK_CONNECTED;
 }
 
 /* DRBD flushes before it writes its metadata. That protects only writes without FUA: a resync's, its bitmap's and an older VM's. */
@@ -32,7 +38,7 @@ unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRe
     if (record->level < TRAP_PLAN_LEVEL || seen->link == DISK_LINK_OFF) {
         return 0; /* without a peer, a failed write is not acknowledged */
     }
-    unsigned reads = serves_writer(record, disk, seen, host_id) ? DISK_TRAP_READS : 0;
+    unsigned reads = may_serve_writer(record, disk, seen, host_id) ? DISK_TRAP_READS : 0;
     unsigned flushes = needs_no_flush(disk, seen) ? DISK_TRAP_FLUSHES : 0;
     return DISK_TRAP_WRITES | reads | flushes;
 }

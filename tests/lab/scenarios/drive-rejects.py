@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A drive reports hardware errors while no droverd can react: for the peer's reads in a verification, and for writes on either host.
 
-No write is acknowledged until the log has that replica as out of date, so a crash at any moment loses nothing."""
+No write is acknowledged until the log has that replica as out of date, so a crash at any moment loses nothing. That also holds
+after an interrupted resync. A bad sector of an idle disk is still repaired, and a read that waits does not prevent a failover."""
 from __future__ import annotations
 
 import contextlib
@@ -75,34 +76,83 @@ def reject_write(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
         s.check_safety(victim.name not in replica_moves.in_sync(own_disks.disk(s, drive.guest)), "the log has the stale replica as in sync")
 
 
-def verify_bad_sector(drive: bad_drive.BadDrive) -> None:
-    """The verification reaches the sector only after droverd was stopped."""
+def interrupt_resync(drive: bad_drive.BadDrive) -> None:
+    drive.s.say("a resync is interrupted")
+    drive.s.cluster.ask("cluster", "set", "fill-limit", "1M")
+    drive.peer.link_cut()
+    replica_moves.fill(drive.host, drive.device.rpartition("-")[2], 32)
+    drive.peer.link_restore()
+    drive.peer.run("until grep -q SyncTarget /proc/drbd; do sleep 0.5; done", timeout=90)
+    drive.peer.link_cut()
+    for verb in ("kill", "start"):  # a start ends the wait for the resync's target
+        drive.s.cluster.ask("vm", verb, drive.guest.name)
+    drive.wait_states({drive.host: "current", drive.peer: "behind"})
+    drive.peer.link_restore()
+    drive.s.cluster.ask("cluster", "set", "fill-limit", "none")
+    wait_in_sync(drive)
+    drive.s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
+
+
+def start_verification(drive: bad_drive.BadDrive, leader: Host, victim: Host, place: int) -> None:
+    """Returns once it has met a bad sector there."""
+    drive.spoil(place, victim)
+    victim.run("dmesg --clear")
+    leader.run(f"drbdsetup verify 10000 --start={place * 2048} --stop={(place + 1) * 2048}")
+    victim.run("until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1", timeout=30)
+
+
+def wait_repaired(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
+    drive.wait("the bad sector is reported", lambda _: any(victim.name in text for text in drive.events("disk.unreadable")))
+    read = f"dd if=/dev/mapper/drover-drover--{drive.device.rpartition('-')[2]} of=/dev/null bs=4k count=1 iflag=direct"
+    victim.run(f"until {read} skip={(bad_drive.drive.HEAD_MIB + place) * 256}; do sleep 3; done", timeout=180)
+    wait_in_sync(drive)
+    drive.check_replica_has(victim, place)
+    victim.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts")
+
+
+def verify_idle(drive: bad_drive.BadDrive, place: int) -> None:
     s = drive.s
-    drive.spoil(PLACE, drive.peer)
+    drive.guest.writer.stop()
+    s.cluster.ask("vm", "kill", drive.guest.name)
+    drive.first_event = s.cluster.last_event()
+    drive.spoil(place, drive.host)
+    s.cluster.ask("disk", "verify", bad_drive.NAME, timeout=300)
+    wait_repaired(drive, drive.host, place)
+    s.cluster.ask("vm", "start", drive.guest.name)
+
+
+def fail_over_beside_read(drive: bad_drive.BadDrive, place: int) -> None:
+    s, owner = drive.s, drive.guest.host
+    other = drive.peer if owner is drive.host else drive.host
+    wait_in_sync(drive)
+    other.run("pkill -STOP -x droverd")
+    start_verification(drive, owner, other, place)
+    began = time.monotonic()
+    owner.power_cut()
+    other.run("while grep -q cs:Verify /proc/drbd; do sleep 0.2; done; pkill -CONT -x droverd", timeout=30)
+    s.cluster.wait_vm(drive.guest.name, lambda vm: vm["host"] == other.name, 60 + 6 * s.lease_s)
+    s.figure("failover_s", time.monotonic() - began)
+    drive.check_replica_has(other, PLACE + 2)
+
+
+def verify_unreported(drive: bad_drive.BadDrive) -> None:
     with unreported(drive):
-        drive.host.run(f"drbdsetup verify 10000 --start={PLACE * 2048} --stop={(PLACE + 1) * 2048}")
-        drive.peer.run("until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1", timeout=30)
+        start_verification(drive, drive.host, drive.peer, PLACE)
         check_attached(drive)
     drive.wait("the peer is out of date", lambda _: bool(drive.events("disk.behind")))
-    drive.wait("the bad sector is reported", lambda _: any(drive.peer.name in text for text in drive.events("disk.unreadable")))
-    read = f"dd if=/dev/mapper/drover-drover--{drive.device.rpartition('-')[2]} of=/dev/null bs=4k count=1 iflag=direct"
-    drive.peer.run(f"until {read} skip={(bad_drive.drive.HEAD_MIB + PLACE) * 256}; do sleep 3; done", timeout=180)
-    wait_in_sync(drive)
-    drive.check_replica_has(drive.peer, PLACE)
-    drive.peer.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts")
-    s.say("the sector is repaired")
+    wait_repaired(drive, drive.peer, PLACE)
 
 
 def run(s: Scenario) -> None:
     drive = bad_drive.BadDrive(s, on_peer_too=True)
-    drive.guest.writer.patience_s = 120
     s.cluster.ask("cluster", "set", "heal-after", "60")
     s.cluster.prefer(drive.third)
-    for place in range(PLACE, PLACE + 3):  # a write to a new chunk would fail in the pool's metadata first
-        drive.write(place, "old" if place > PLACE else "")
+    for place in range(PLACE, PLACE + 4):  # a write to a new chunk would fail in the pool's metadata first
+        drive.write(place, "old" if place in (PLACE + 1, PLACE + 2) else "")
     wait_in_sync(drive)
-    verify_bad_sector(drive)
+    verify_unreported(drive)
 
+    interrupt_resync(drive)
     reject_write(drive, drive.peer, PLACE + 1)
     wait_in_sync(drive)
     drive.check_replica_has(drive.peer, PLACE + 1)
@@ -115,3 +165,7 @@ def run(s: Scenario) -> None:
     s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
     replica_moves.check_records(s, drive.guest)
     s.check_no_resets()
+
+    verify_idle(drive, PLACE + 3)
+    fail_over_beside_read(drive, PLACE)
+    s.guests.remove(drive.guest)
