@@ -638,6 +638,15 @@ static int attach_drbd(struct step *step, const char *data, const char *metadata
     return error != 0 ? error : resumed;
 }
 
+/* Until the detach has ended, DRBD's helper may not have left the mark that starts the repair. A primary's waits for droverd. */
+static void await_helper(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_TRY_MS;
+    while (read_state(step) == 0 && step->state.disk == DRBD_DISK_FAILED && !step->state.primary && disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+}
+
 /*
  * DRBD gives up a disk that fails, and calls it consistent when it comes back, though it
  * has missed what was written since. The note has the boot in which it was attached last:
@@ -651,6 +660,7 @@ static int attach(struct step *step)
     (void)snprintf(note, sizeof(note), "%s/" DISK_ATTACH_NOTE "%" PRIu32, step->work->folder, step->names.minor);
     read_boot(boot, sizeof(boot));
     int error = open_drbd(step);
+    await_helper(step);
     bool has_device = read_state(step) == 0;
     bool was_given_up = has_device && step->state.disk <= DRBD_DISK_FAILED && file_is(note, boot);
     bool active = find_volume(step, &volume) == 0;

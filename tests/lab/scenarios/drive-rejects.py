@@ -57,7 +57,7 @@ def check_attached(drive: bad_drive.BadDrive) -> None:
 def wait_in_sync(drive: bad_drive.BadDrive) -> None:
     drive.wait_states({drive.host: "current", drive.peer: "current"})
     for host in (drive.host, drive.peer):  # until flushes take the same path as writes
-        host.run(f"until dmsetup table {drive.device}-route | awk '{{exit $7 != $10}}' && grep -q wo:d /proc/drbd; do sleep 0.3; done", timeout=60)
+        host.run(f"until dmsetup table {drive.device}-route | awk '{{exit $7 != $10}}'; do sleep 0.3; done", timeout=60)
 
 
 def reject_write(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
@@ -84,8 +84,9 @@ def interrupt_resync(drive: bad_drive.BadDrive) -> None:
     drive.peer.link_restore()
     drive.peer.run("until grep -q SyncTarget /proc/drbd; do sleep 0.5; done", timeout=90)
     drive.peer.link_cut()
-    for verb in ("kill", "start"):  # a start ends the wait for the resync's target
-        drive.s.cluster.ask("vm", verb, drive.guest.name)
+    drive.s.cluster.ask("vm", "kill", drive.guest.name)
+    drive.host.run("until grep -q ro:Secondary/Unknown /proc/drbd; do sleep 0.2; done", timeout=60)
+    drive.s.cluster.ask("vm", "start", drive.guest.name)  # without the peer, which is recorded as out of date
     drive.wait_states({drive.host: "current", drive.peer: "behind"})
     drive.peer.link_restore()
     drive.s.cluster.ask("cluster", "set", "fill-limit", "none")
