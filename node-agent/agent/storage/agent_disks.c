@@ -1277,7 +1277,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
-        .no_room = part->space.tight,
+        .no_room = part->space.tight || !part->has_pool, /* a read-only pool ignores a resync's discards */
         .no_turn =
             own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND &&
             ((move_source_is_stalled(disk) && now_ms < entry->ready_ms + SAVE_AGAIN_MS) ||
