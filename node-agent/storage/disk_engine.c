@@ -311,7 +311,8 @@ static void end_comparison(struct disk *disk)
         return;
     }
     bool ended = disk->compare_again_ms == 0 && state->link == DRBD_LINK_CONNECTED;
-    if (ended && (state->disk != DRBD_DISK_UP_TO_DATE || state->peer_disk != DRBD_DISK_UP_TO_DATE)) {
+    bool whole = state->disk == DRBD_DISK_UP_TO_DATE && state->peer_disk == DRBD_DISK_UP_TO_DATE;
+    if (disk->compare_again_ms == 0 && (ended ? !whole : state->primary)) { /* a writer's peer disconnects after a bad sector */
         disk->compare_again_ms = now_ms + ((uint64_t)ABORTED_MS << disk->compare_aborts);
         disk->compare_aborts += disk->compare_aborts < ABORTS_MOST;
         return;

@@ -386,7 +386,8 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
     if (error != 0) {
         return map_error(step, step->names.low.text, error);
     }
-    (void)device_map_message(step->names.low.text, "queue_if_no_path"); /* as it was made, unless let_writes_fail() has changed it */
+    /* Nothing could end an order that waits for a drive which only rejects writes. connect_it() turns queueing on again. */
+    (void)device_map_message(step->names.low.text, step->order->expendable ? "fail_if_no_path" : "queue_if_no_path");
     slice_table(&low, 0, META_BYTES, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-META-%s", uid);
     error = device_map_create(step->names.meta.text, uuid, &table, ret_meta);
@@ -673,9 +674,8 @@ static int attach(struct step *step)
     if (error != 0) {
         return error;
     }
-    /* A resync may follow, whose flushes must not fail unnoticed. */
-    unsigned traps = step->order->alone ? 0 : DISK_TRAP_WRITES;
-    error = error_trap_exists(step->order->uid) ? set_traps(step->work, step->order->uid, traps, TOOL_MS) : 0;
+    bool trapped = error_trap_exists(step->order->uid) && step->state.disk <= DRBD_DISK_FAILED;
+    error = trapped ? set_traps(step->work, step->order->uid, 0, TOOL_MS) : 0; /* an error must end this order */
     if (error != 0) {
         return fail(step, error, "cannot use its replica");
     }
@@ -711,6 +711,9 @@ static int attach(struct step *step)
     }
     if (error == DRBD_HAS_DISK) {
         return 0;
+    }
+    if (error == 0 && trapped && step->state.link != DRBD_LINK_ALONE) {
+        (void)set_traps(step->work, step->order->uid, DISK_TRAP_WRITES, TOOL_MS); /* droverd repeats it */
     }
     if (error == 0 && resumes) {
         await_resumption(step);
@@ -756,6 +759,7 @@ static int mark_incomplete(struct step *step)
         return 0;
     }
     int error = make_layers(step, &meta, &data);
+    error = error != 0 ? error : set_traps(step->work, step->order->uid, 0, TOOL_MS); /* as in attach() */
     error = error != 0 ? error : drbd_detach(&step->control, step->names.minor, false);
     if (error != 0) {
         return fail(step, error, "cannot detach it");
@@ -1088,7 +1092,7 @@ static int detach(struct step *step)
     for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
         error = device_map_remove(layers[i]);
         if (error != 0) {
-            return map_error(step, layers[i], error);
+            return fail(step, error, name_format("cannot remove the device %s", layers[i]).text);
         }
     }
     return 0;

@@ -55,6 +55,11 @@ class BadDrive:
         said = host.run(f"dd if={self.device}-data bs=4k skip={place * 256} count=1 iflag=direct status=none | head -n 1 | cat -v").out
         self.s.check_safety(said == f"{place}\n", f"at {place} MiB, {host.name} has {said!r}")
 
+    def wait_readable(self, host: Host, place: int) -> None:
+        """Reads the volume itself: an error in the layers above it would put the replica out of date."""
+        volume = f"/dev/mapper/drover-drover--{self.device.rpartition('-')[2]}"
+        host.run(f"until dd if={volume} of=/dev/null bs=1M skip={drive.HEAD_MIB + place} count=1 iflag=direct; do sleep 3; done", timeout=120)
+
     def events(self, kind: str) -> list[str]:
         return [event["text"] for event in self.s.cluster.events(self.first_event) if event["kind"] == kind]
 

@@ -52,7 +52,7 @@ def repair_in_verification(s: scenario.Scenario, bad: bad_drive.BadDrive) -> Non
     count = len(bad.events("disk.verified"))
     bad.host.run("dmesg -c")
     s.cluster.ask("disk", "verify", bad_drive.NAME)
-    bad.host.run(f"until dd if={bad.device}-data of=/dev/null bs=1M skip={VERIFIED} count=1 iflag=direct; do sleep 3; done", timeout=120)
+    bad.wait_readable(bad.host, VERIFIED)
     bad.check_replica_has(bad.host, VERIFIED)
     bad.host.run("until [ $(dmesg | grep -c 'Verify start sector: 0') -ge 2 ]; do sleep 2; done", timeout=120)
     s.check_safety(len(bad.events("disk.verified")) == count, "the verification counts although a bad sector has ended it")

@@ -27,7 +27,7 @@ RULES = "$(ls -d /sys/kernel/debug/scsi_debug/[0-9]*)/error"
 
 @contextlib.contextmanager
 def rejecting(host: Host) -> Iterator[None]:
-    host.run("mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug")
+    host.run("date +%s > /run/began; mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug")
     host.run(f"echo 2 -1000000 {WRITE} 0 0 0x2 0x4 0x44 0 > {RULES}")  # sense: hardware error, internal target failure
     yield
     host.run(f"echo - 2 {WRITE} > {RULES}")
@@ -74,6 +74,9 @@ def reject_write(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
         drive.host.run("until [ -e /run/done ]; do sleep 0.1; done", timeout=60)
         s.figure("peer_write_s" if victim is drive.peer else "own_write_s", time.monotonic() - began)
         s.check_safety(victim.name not in replica_moves.in_sync(own_disks.disk(s, drive.guest)), "the log has the stale replica as in sync")
+        if victim is drive.peer:
+            victim.run("until journalctl -u droverd --since @$(cat /run/began) | grep -q command=attach; do sleep 0.5; done; sleep 2", timeout=30)
+            victim.run("while ps -C drbdmeta -o stat= | grep -q D; do sleep 0.2; done", timeout=10)  # an attach must fail, and not hang
 
 
 def interrupt_resync(drive: bad_drive.BadDrive) -> None:
@@ -104,8 +107,7 @@ def start_verification(drive: bad_drive.BadDrive, leader: Host, victim: Host, pl
 
 def wait_repaired(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
     drive.wait("the bad sector is reported", lambda _: any(victim.name in text for text in drive.events("disk.unreadable")))
-    read = f"dd if=/dev/mapper/drover-drover--{drive.device.rpartition('-')[2]} of=/dev/null bs=4k count=1 iflag=direct"
-    victim.run(f"until {read} skip={(bad_drive.drive.HEAD_MIB + place) * 256}; do sleep 3; done", timeout=180)
+    drive.wait_readable(victim, place)
     wait_in_sync(drive)
     drive.check_replica_has(victim, place)
     victim.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts")
