@@ -26,9 +26,9 @@ storage_libstorage_a_SOURCES = \
 	storage/disk/disk_work.c storage/disk/disk_work.h \
 	storage/disk/snapshot_order.h \
 	storage/disk/tracked_snapshot.c storage/disk/tracked_snapshot.h \
+	storage/disk/error_trap.c storage/disk/error_trap.h \
 	storage/disk/volume_head.c storage/disk/volume_head.h \
 	storage/drbd/discard_limit.c storage/drbd/discard_limit.h \
-	storage/drbd/error_trap.c storage/drbd/error_trap.h \
 	storage/drbd/drbd_control.c storage/drbd/drbd_control.h \
 	storage/drbd/drbd_debug.c storage/drbd/drbd_debug.h \
 	storage/drbd/drbd_metadata.c storage/drbd/drbd_metadata.h \

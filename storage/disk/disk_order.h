@@ -43,7 +43,9 @@ enum disk_order_kind {
     DISK_ORDER_COMPARE,
 };
 
-/* The kinds of request whose errors DRBD does not see, whatever their status (storage/drbd/error_trap.h). */
+#define DISK_TRAP_LEVEL 4u /* the cluster level from which there are traps */
+
+/* The kinds of request whose errors DRBD does not see, whatever their status (storage/disk/error_trap.h). */
 enum disk_trap {
     DISK_TRAP_WRITES = 1,  /* they wait */
     DISK_TRAP_READS = 2,   /* they wait */

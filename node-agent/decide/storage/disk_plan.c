@@ -20,7 +20,6 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/shared_loss.h"
-#include "node-agent/decide/storage/trap_plan.h"
 
 /* For a new disk's other host to make its copy, in terms of the patience with one that has it. */
 #define FIRST_PATIENCE 10u
@@ -672,7 +671,7 @@ static bool join(struct look *look)
     }
     look->plan->order.two_writers = look->moves;
     look->plan->order.patient = filling;
-    look->plan->order.traps = cluster_state_view(look->state)->level >= TRAP_PLAN_LEVEL;
+    look->plan->order.traps = cluster_state_view(look->state)->level >= DISK_TRAP_LEVEL;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
     look->plan->order.checksums = look->own->after_crash;
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);

@@ -9,8 +9,8 @@
  * A verification reads this replica, and an error would detach it under the peer's writes. The peer does not wait for this host, so
  * the trap is set before it starts to write. On the writer's own host, DRBD's helper holds the writes.
  */
-static bool may_serve_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
-                             uint64_t host_id)
+static bool may_serve_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                             const struct disk_seen *seen, uint64_t host_id)
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
     if (other == NULL || other->state != COPY_STATE(CURRENT) || other->given_up || seen->own != DISK_DATA_WHOLE) {
@@ -29,13 +29,14 @@ static bool may_serve_writer(const Drover__ClusterState *record, const Drover__D
 /* DRBD flushes before it writes its metadata. That protects only writes without FUA: a resync's, its bitmap's and an older VM's. */
 static bool needs_no_flush(const Drover__DiskRecord *disk, const struct disk_seen *seen)
 {
-    return disk->writes_durable && seen->link == DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE && seen->other != DISK_DATA_UNKNOWN;
+    return disk->writes_durable && seen->link == DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE &&
+           seen->other != DISK_DATA_UNKNOWN;
 }
 
-unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
-                        uint64_t host_id)
+unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                        const struct disk_seen *seen, uint64_t host_id)
 {
-    if (record->level < TRAP_PLAN_LEVEL || seen->link == DISK_LINK_OFF) {
+    if (record->level < DISK_TRAP_LEVEL || seen->link == DISK_LINK_OFF) {
         return 0; /* without a peer, a failed write is not acknowledged */
     }
     unsigned reads = may_serve_writer(record, disk, seen, host_id) ? DISK_TRAP_READS : 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which failed requests of this host's replica must wait until the log has it as out of date (storage/drbd/error_trap.h). Pure. */
+/* Which failed requests of this host's replica must wait until the log has it as out of date (storage/disk/error_trap.h). Pure. */
 #ifndef DROVER_NODE_AGENT_DECIDE_STORAGE_TRAP_PLAN_H
 #define DROVER_NODE_AGENT_DECIDE_STORAGE_TRAP_PLAN_H
 
@@ -7,12 +7,10 @@
 
 #include "proto/cluster.pb-c.h"
 
-#define TRAP_PLAN_LEVEL 4u
-
 struct disk_seen;
 
 /* A set of enum disk_trap. */
-unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct disk_seen *seen,
-                        uint64_t host_id);
+unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                        const struct disk_seen *seen, uint64_t host_id);
 
 #endif

@@ -75,7 +75,8 @@ static void test_a_writer_of_an_older_release_keeps_it(void **state)
     assert_false(FLUSHES(f.vm.discs_optional = false, f.vm.owner_host_id = 0));
 }
 
-#define TRAPS(...) (init(&f), f.vm.vm_id = f.disk.vm_id = 9, __VA_ARGS__, trap_plan_make(&f.record, &f.disk, &f.seen, 1))
+#define TRAPS(...)                                                                                                     \
+    (init(&f), f.vm.vm_id = f.disk.vm_id = 9, __VA_ARGS__, trap_plan_make(&f.record, &f.disk, &f.seen, 1))
 
 static void test_errors_are_trapped_while_a_peer_could_acknowledge(void **state)
 {
@@ -87,7 +88,8 @@ static void test_errors_are_trapped_while_a_peer_could_acknowledge(void **state)
     assert_true(TRAPS(f.vm.owner_host_id = 1, f.vm.migration = &migration, f.disk.verify_index = 7) & DISK_TRAP_READS);
     assert_true(TRAPS(f.seen.failing = true) & DISK_TRAP_READS);
     assert_true(TRAPS(f.vm.owner_host_id = 0, f.seen.failing = true, f.seen.link = DISK_LINK_WAITS) & DISK_TRAP_READS);
-    assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING), DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING),
+                     DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
     assert_int_equal(TRAPS(f.vm.owner_host_id = 1, f.seen.link = DISK_LINK_WAITS), DISK_TRAP_WRITES);
     assert_int_equal(TRAPS(f.seen.link = DISK_LINK_OFF), 0);
     assert_int_equal(TRAPS(f.record.level = 3), 0);

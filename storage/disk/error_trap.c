@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "storage/drbd/error_trap.h"
+#include "storage/disk/error_trap.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,8 +23,8 @@ static bool find_layer(const char *disk_uid, const char *suffix, struct device_m
 
 struct device_map_table error_trap_low_table(const struct device_map_info *path, char text[ERROR_TRAP_TABLE_SIZE])
 {
-    (void)snprintf(text, ERROR_TRAP_TABLE_SIZE, "3 queue_if_no_path queue_mode bio 0 1 1 round-robin 0 1 1 %u:%u 1", path->major,
-                   path->minor);
+    (void)snprintf(text, ERROR_TRAP_TABLE_SIZE, "3 queue_if_no_path queue_mode bio 0 1 1 round-robin 0 1 1 %u:%u 1",
+                   path->major, path->minor);
     return (struct device_map_table){.target = "multipath", .parameters = text, .sectors = sectors_of(path)};
 }
 
@@ -104,8 +104,8 @@ int error_trap_set(const char *folder, const char *disk_uid, const struct device
     const struct device_map_info *reads = (traps & DISK_TRAP_READS) != 0 ? &raid : volume;
     const struct device_map_info *writes = (traps & DISK_TRAP_WRITES) != 0 ? &raid : volume;
     const struct device_map_info *flushes = (traps & DISK_TRAP_FLUSHES) != 0 ? &raid : volume;
-    const struct storage_name parameters = name_format("%u:%u 0 0 %u:%u 0 0 %u:%u 0 0", reads->major, reads->minor, writes->major,
-                                                       writes->minor, flushes->major, flushes->minor);
+    const struct storage_name parameters = name_format("%u:%u 0 0 %u:%u 0 0 %u:%u 0 0", reads->major, reads->minor,
+                                                       writes->major, writes->minor, flushes->major, flushes->minor);
     error = put_route(disk_uid, parameters.text, &raid, &route);
     return error != 0 || is_path(disk_uid, &route) ? error : change_path(folder, disk_uid, &route);
 }

@@ -9,8 +9,8 @@
  *
  * The last two exist once the replica has been connected at cluster level 4: an older droverd could not remove them.
  */
-#ifndef DROVER_STORAGE_DRBD_ERROR_TRAP_H
-#define DROVER_STORAGE_DRBD_ERROR_TRAP_H
+#ifndef DROVER_STORAGE_DISK_ERROR_TRAP_H
+#define DROVER_STORAGE_DISK_ERROR_TRAP_H
 
 #include <stdbool.h>
 #include <stddef.h>
