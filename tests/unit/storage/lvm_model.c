@@ -226,6 +226,11 @@ int device_map_change(const char *name, const struct device_map_table *table, bo
     return device_map_info(name, &info);
 }
 
+int device_map_swap(const char *name, const struct device_map_table *table)
+{
+    return device_map_change(name, table, true);
+}
+
 int device_map_suspend(const char *name)
 {
     struct device_map_info info;
