@@ -50,6 +50,13 @@ enum replica_detach detach_evidence_find(const char *folder, const char *states,
     return slots[slot] ? REPLICA_DETACH_UNORDERED : REPLICA_DETACH_NONE;
 }
 
+bool detach_evidence_was_trapped(const char *folder, uint32_t slot)
+{
+    char path[PATH_MAX];
+    note_path(folder, slot, DISK_TRAP_NOTE_ENDING, path);
+    return access(path, F_OK) == 0;
+}
+
 void detach_evidence_clear(const char *folder, uint32_t slot)
 {
     char path[PATH_MAX];

@@ -16,6 +16,8 @@
 
 /* `folder` has the notes, and the file `states` has DRBD's devices. */
 enum replica_detach detach_evidence_find(const char *folder, const char *states, uint32_t slot);
+/* No drive error can have detached the replica before the log knew (storage/disk/error_trap.h). */
+bool detach_evidence_was_trapped(const char *folder, uint32_t slot);
 /* Clears each slot whose replica is attached. */
 void detach_evidence_skip_attached(const char *states, bool slots[LIMIT_DISKS]);
 /* Removes the evidence of REPLICA_DETACH_IN_USE. If a power failure undoes that, the replica counts as out of date. */

@@ -50,6 +50,7 @@ enum disk_trap {
     DISK_TRAP_WRITES = 1,  /* they wait */
     DISK_TRAP_READS = 2,   /* they wait */
     DISK_TRAP_FLUSHES = 4, /* they succeed, so only while no data depends on a flush */
+    DISK_TRAP_ALL = DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES,
 };
 
 struct disk_order {

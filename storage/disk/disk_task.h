@@ -20,7 +20,9 @@
 #define DISK_ATTACH_NOTE "minor-"
 /* After that name: DRBD's helper has seen an I/O error detach the replica while the disk was open for writing. */
 #define DISK_ERROR_NOTE_ENDING ".failed"
-#define DISK_PORT_FIRST        17000u
+/* After that name: all of DISK_TRAP_ALL was in force when the replica last had a link. It outlasts a boot. */
+#define DISK_TRAP_NOTE_ENDING ".trapped"
+#define DISK_PORT_FIRST       17000u
 /* The file in the state directory with the seconds that the last activation of the pool took. */
 #define DISK_POOL_OPENED "opened"
 

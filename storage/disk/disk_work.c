@@ -351,15 +351,25 @@ static int set_queueing(const struct step *step, bool queues)
     return device_map_message(step->names.low.text, queues ? "queue_if_no_path" : "fail_if_no_path");
 }
 
-static int set_traps(const struct disk_work *work, const char *uid, unsigned traps, uint32_t lock_ms)
+/* `linked_minor`: the replica has a link, or is about to. 0 keeps DISK_TRAP_NOTE_ENDING as the last link left it. */
+static int set_traps(const struct disk_work *work, const char *uid, uint32_t linked_minor, unsigned traps, uint32_t lock_ms)
 {
     struct device_map_info volume;
+    struct drbd_state state;
     CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + lock_ms);
+    if (linked_minor != 0 && traps != DISK_TRAP_ALL) {
+        (void)error_trap_note(work->folder, linked_minor, false); /* a flush must not stay hidden because the system disk fails */
+    }
     if (lock < 0) {
         return lock;
     }
-    bool active = work->pool->ops->device(work->pool, name_of_replica(uid).text, &volume) == 0;
-    return active ? error_trap_set(work->folder, uid, &volume, traps) : 0;
+    if (work->pool->ops->device(work->pool, name_of_replica(uid).text, &volume) != 0) {
+        return 0;
+    }
+    int error = error_trap_set(work->folder, uid, &volume, traps);
+    bool complete = error == 0 && traps == DISK_TRAP_ALL && disk_work_read_state(linked_minor, &state) == 0 &&
+                    state.disk > DRBD_DISK_INCONSISTENT; /* no earlier error has detached it */
+    return complete ? error_trap_note(work->folder, linked_minor, true) : error;
 }
 
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
@@ -675,7 +685,8 @@ static int attach(struct step *step)
         return error;
     }
     bool trapped = error_trap_exists(step->order->uid) && step->state.disk <= DRBD_DISK_FAILED;
-    error = trapped ? set_traps(step->work, step->order->uid, 0, TOOL_MS) : 0; /* an error must end this order */
+    uint32_t linked_minor = step->state.link != DRBD_LINK_ALONE ? step->names.minor : 0;
+    error = trapped ? set_traps(step->work, step->order->uid, linked_minor, 0, TOOL_MS) : 0; /* an error must end this order */
     if (error != 0) {
         return fail(step, error, "cannot use its replica");
     }
@@ -713,7 +724,7 @@ static int attach(struct step *step)
         return 0;
     }
     if (error == 0 && trapped && step->state.link != DRBD_LINK_ALONE) {
-        (void)set_traps(step->work, step->order->uid, DISK_TRAP_WRITES, TOOL_MS); /* droverd repeats it */
+        (void)set_traps(step->work, step->order->uid, linked_minor, DISK_TRAP_WRITES, TOOL_MS); /* droverd repeats it */
     }
     if (error == 0 && resumes) {
         await_resumption(step);
@@ -759,7 +770,7 @@ static int mark_incomplete(struct step *step)
         return 0;
     }
     int error = make_layers(step, &meta, &data);
-    error = error != 0 ? error : set_traps(step->work, step->order->uid, 0, TOOL_MS); /* as in attach() */
+    error = error != 0 ? error : set_traps(step->work, step->order->uid, step->names.minor, 0, TOOL_MS); /* as in attach() */
     error = error != 0 ? error : drbd_detach(&step->control, step->names.minor, false);
     if (error != 0) {
         return fail(step, error, "cannot detach it");
@@ -854,7 +865,7 @@ static int connect_it(struct step *step)
         error = drbd_new_generation(&step->control, step->names.minor, false);
     }
     if (error == 0 && order->traps) { /* two replicas without it are safer than one; droverd repeats it, and reports a failure */
-        (void)set_traps(step->work, order->uid, DISK_TRAP_WRITES, TOOL_MS);
+        (void)set_traps(step->work, order->uid, step->names.minor, DISK_TRAP_WRITES, TOOL_MS);
     }
     error = error != 0 ? error : set_queueing(step, true); /* the end of an interrupted resync has turned it off */
     error = error != 0 ? error
@@ -892,7 +903,7 @@ static int disconnect(struct step *step)
     }
     if (!step->order->expendable && !is_live(step) && error_trap_exists(step->order->uid)) {
         /* DRBD waits for a verification's read, and its bitmap depends on flushes from now on. droverd repeats it. */
-        (void)set_traps(step->work, step->order->uid, DISK_TRAP_WRITES, QUIET_TRY_MS);
+        (void)set_traps(step->work, step->order->uid, 0, DISK_TRAP_WRITES, QUIET_TRY_MS);
     }
     error = end_link(step, &device, step->order->expendable); /* a copy that counts may be needed for a VM at once */
     return error != 0 ? fail(step, error, "cannot disconnect it") : 0;
@@ -1241,6 +1252,7 @@ static int remove_it(struct step *step)
         (void)snprintf(lock, sizeof(lock), "%s/" DISK_ATTACH_NOTE "%" PRIu32 DISK_ERROR_NOTE_ENDING, step->work->folder,
                        step->names.minor);
         (void)unlink(lock);
+        (void)error_trap_note(step->work->folder, step->names.minor, false); /* else the slot's next link removes it */
         (void)snprintf(lock, sizeof(lock), "%s/" DISK_WORK_SEED_FILE "-%s", step->work->folder, step->order->uid);
         (void)unlink(lock);
     }
@@ -1783,7 +1795,7 @@ static int clear_traps(const struct disk_work *work, const struct disk_found *di
     if (lock < 0) {
         return lock;
     }
-    return disk_work_read_state(disk->minor, &state) == 0 && state.link == DRBD_LINK_ALONE ? set_traps(work, disk->uid, 0, QUIET_TRY_MS) : 0;
+    return disk_work_read_state(disk->minor, &state) == 0 && state.link == DRBD_LINK_ALONE ? set_traps(work, disk->uid, 0, 0, QUIET_TRY_MS) : 0;
 }
 
 static int set_all_traps(const struct disk_work *work, struct disk_work_result *result)
@@ -1791,7 +1803,7 @@ static int set_all_traps(const struct disk_work *work, struct disk_work_result *
     int error = 0;
     for (size_t i = 0; i < result->count; i++) {
         struct disk_found *disk = &result->disks[i];
-        int rv = disk->traps != 0 ? set_traps(work, disk->uid, disk->traps, QUIET_TRY_MS) : clear_traps(work, disk);
+        int rv = disk->traps != 0 ? set_traps(work, disk->uid, disk->minor, disk->traps, QUIET_TRY_MS) : clear_traps(work, disk);
         disk->traps_set = rv == 0;
         if (rv != 0 && rv != -EBUSY) {
             error = error_set(&result->error, rv,

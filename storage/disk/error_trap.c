@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/disk/error_trap.h"
 
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "storage/disk/disk_order.h"
 #include "storage/disk/disk_pause.h"
+#include "storage/disk/disk_task.h"
 #include "storage/name.h"
 
 #define SECTOR   512u
@@ -108,6 +114,16 @@ int error_trap_set(const char *folder, const char *disk_uid, const struct device
                                                        writes->major, writes->minor, flushes->major, flushes->minor);
     error = put_route(disk_uid, parameters.text, &raid, &route);
     return error != 0 || is_path(disk_uid, &route) ? error : change_path(folder, disk_uid, &route);
+}
+
+int error_trap_note(const char *folder, uint32_t minor, bool complete)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/" DISK_ATTACH_NOTE "%" PRIu32 DISK_TRAP_NOTE_ENDING, folder, minor);
+    if (complete) {
+        return access(path, F_OK) == 0 ? 0 : file_replace(path, "", 0, 0600, FILE_FOR_GOOD);
+    }
+    return unlink(path) == 0 ? file_sync_folder(folder) : errno == ENOENT ? 0 : -errno;
 }
 
 int error_trap_grow(const char *disk_uid, const struct device_map_info *volume)

@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/device_map.h"
 
@@ -26,6 +27,8 @@ struct device_map_info error_trap_path(const char *disk_uid, const struct device
 bool error_trap_exists(const char *disk_uid);
 /* `traps`: a set of enum disk_trap. With disk_pause_lock_low(). After an error, the earlier set is in force. */
 int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps);
+/* Creates or removes DISK_TRAP_NOTE_ENDING, durably. */
+int error_trap_note(const char *folder, uint32_t minor, bool complete);
 /* All three layers take the volume's size. With disk_pause_lock_low(). */
 int error_trap_grow(const char *disk_uid, const struct device_map_info *volume);
 

@@ -395,15 +395,15 @@ void apply_disk_vm_follow_closed(struct apply_step *step)
     }
 }
 
-/* `vm` is the record of the run that has ended. Opening the disk has flushed all earlier writes on both replicas. */
-static void note_durability(Drover__DiskRecord *disk, const Drover__VmRecord *vm)
+/* Opening the disk has flushed all earlier writes on both replicas. */
+bool apply_disk_vm_is_durable(const Drover__DiskRecord *disk, const Drover__VmRecord *vm)
 {
     bool opened = vm->started_epoch == vm->epoch && spec_has(vm->spec, disk->disk_id);
     for (size_t i = 0; i < vm->spec->n_disks; i++) {
         const Drover__DiskSpec *spec = vm->spec->disks[i];
         opened &= spec->disk_id != disk->disk_id || !vm_affinity_is_awaited(vm, spec->since_epoch);
     }
-    disk->writes_durable = replica_takeover_writes_through(vm) && (disk->writes_durable || opened);
+    return replica_takeover_writes_through(vm) && (disk->writes_durable || opened);
 }
 
 static int follow_owner(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *now)
@@ -430,7 +430,7 @@ static int follow_owner(struct apply_step *step, const Drover__VmRecord *before,
             apply_disk_vm_give(step, disk, now->owner_host_id);
         }
         if (disk != NULL && ended) {
-            note_durability(disk, before);
+            disk->writes_durable = apply_disk_vm_is_durable(disk, before);
         }
         if (disk != NULL) {
             (void)leave_given_up(step, disk, disk->task != NULL ? disk->task->host_id : now->owner_host_id);

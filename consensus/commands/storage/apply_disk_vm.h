@@ -3,6 +3,7 @@
 #ifndef DROVER_CONSENSUS_COMMANDS_STORAGE_APPLY_DISK_VM_H
 #define DROVER_CONSENSUS_COMMANDS_STORAGE_APPLY_DISK_VM_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/cluster.pb-c.h"
@@ -35,5 +36,7 @@ void apply_disk_vm_give(struct apply_step *step, Drover__DiskRecord *disk, uint6
 /* That copy lacks writes from now on. `why` has a host's reason, or a cause of EVENT_REPLICA_BEHIND. */
 void apply_disk_vm_left_behind(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                                const struct event_arguments *why);
+/* What `writes_durable` becomes when this run of the disk's VM ends. */
+bool apply_disk_vm_is_durable(const Drover__DiskRecord *disk, const Drover__VmRecord *vm);
 
 #endif

@@ -1191,6 +1191,23 @@ static bool is_vm_detached(const struct agent_disks *disks, const Drover__VmSpec
     return found;
 }
 
+/* A replica that is usable here needs no takeover. */
+static bool is_untrapped(const struct agent_disks *disks, const Drover__DiskRecord *disk)
+{
+    return disk != NULL && !disk_copy_usable(disk, disks->context->self.host_id) &&
+           !detach_evidence_was_trapped(disks->folder, disk->slot);
+}
+
+static bool is_vm_untrapped(const struct agent_disks *disks, const Drover__VmSpec *spec)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    bool found = is_untrapped(disks, disk_find(record, spec->vars_disk_id));
+    for (size_t i = 0; i < spec->n_disks && !found; i++) {
+        found = is_untrapped(disks, disk_find(record, spec->disks[i]->disk_id));
+    }
+    return found;
+}
+
 /* The VM waits for the report of a detach, so that does not wait for a locked or failed pool. */
 static void look_without_pool(struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk, bool settled,
                               uint64_t now_ms)
@@ -1274,6 +1291,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .blocked_index = entry->blocked_index,
         .detach = detach,
         .vm_detached = own->restarted && vm != NULL && is_vm_detached(disks, vm->spec),
+        .untrapped = own->restarted && (is_untrapped(disks, disk) || (vm != NULL && is_vm_untrapped(disks, vm->spec))),
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,

@@ -553,7 +553,7 @@ static bool settle_restart(struct look *look)
         return say(look, DISK_WORD_BEHIND, look->other,
                    look->other->restarted ? "its host has rebooted" : "the VM's host has rebooted");
     }
-    return look->view->settled && is_consistent(look->seen) && !look->seen->failing &&
+    return look->view->settled && is_consistent(look->seen) && !look->seen->failing && !look->view->untrapped &&
            replica_takeover_allowed(cluster_state_view(look->state), look->disk, look->own->host_id) &&
            is_vm_consistent(look) &&
            say(look, DISK_WORD_BEHIND, look->other, "it was unavailable after the other host had booted");

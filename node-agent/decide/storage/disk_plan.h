@@ -133,6 +133,7 @@ struct disk_view {
     uint64_t blocked_index;    /* the same */
     enum replica_detach detach; /* this host's evidence */
     bool vm_detached;           /* after a reboot: it will outdate a local replica of one of the VM's disks */
+    bool untrapped;             /* after a reboot: a drive error may have detached one of them, or this one, unnoticed */
     bool relink;               /* the link waits for long: the record may have other addresses than it */
     unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/trap_plan.h"
 
+#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/disk_plan.h"
@@ -9,15 +10,13 @@
  * A verification reads this replica, and an error would detach it under the peer's writes. The peer does not wait for this host, so
  * the trap is set before it starts to write. On the writer's own host, DRBD's helper holds the writes.
  */
-static bool may_serve_writer(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
-                             const struct disk_seen *seen, uint64_t host_id)
+static bool may_serve_writer(const Drover__DiskRecord *disk, const Drover__VmRecord *vm, const struct disk_seen *seen,
+                             uint64_t host_id)
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
     if (other == NULL || other->state != COPY_STATE(CURRENT) || other->given_up || seen->own != DISK_DATA_WHOLE) {
         return false;
     }
-    long at = record_vm_position(record, disk->vm_id);
-    const Drover__VmRecord *vm = at >= 0 ? record->vms[at] : NULL;
     uint64_t writer_id = disk->task != NULL ? disk->task->host_id : vm != NULL ? vm->owner_host_id : 0;
     if (writer_id == host_id) {
         return vm != NULL && vm->migration != NULL && disk->verify_index != 0;
@@ -27,10 +26,14 @@ static bool may_serve_writer(const Drover__ClusterState *record, const Drover__D
 }
 
 /* DRBD flushes before it writes its metadata. That protects only writes without FUA: a resync's, its bitmap's and an older VM's. */
-static bool needs_no_flush(const Drover__DiskRecord *disk, const struct disk_seen *seen)
+static bool needs_no_flush(const Drover__DiskRecord *disk, const Drover__VmRecord *vm, const struct disk_seen *seen,
+                           uint64_t host_id)
 {
-    return disk->writes_durable && seen->link == DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE &&
-           seen->other != DISK_DATA_UNKNOWN;
+    bool durable = disk->writes_durable || (vm != NULL && vm->owner_host_id != 0 && apply_disk_vm_is_durable(disk, vm));
+    /* A replica that waits for its peer gets no writes. It stays trapped, so that it can take over if its host fails too. */
+    bool no_bitmap = seen->link == DISK_LINK_CONNECTED ? seen->other != DISK_DATA_UNKNOWN
+                                                       : !seen->leads && replica_detach_is_unrecorded(disk, host_id);
+    return durable && no_bitmap && seen->own == DISK_DATA_WHOLE;
 }
 
 unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
@@ -39,7 +42,9 @@ unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRe
     if (record->level < DISK_TRAP_LEVEL || seen->link == DISK_LINK_OFF) {
         return 0; /* without a peer, a failed write is not acknowledged */
     }
-    unsigned reads = may_serve_writer(record, disk, seen, host_id) ? DISK_TRAP_READS : 0;
-    unsigned flushes = needs_no_flush(disk, seen) ? DISK_TRAP_FLUSHES : 0;
+    long at = record_vm_position(record, disk->vm_id);
+    const Drover__VmRecord *vm = at >= 0 ? record->vms[at] : NULL;
+    unsigned reads = may_serve_writer(disk, vm, seen, host_id) ? DISK_TRAP_READS : 0;
+    unsigned flushes = needs_no_flush(disk, vm, seen, host_id) ? DISK_TRAP_FLUSHES : 0;
     return DISK_TRAP_WRITES | reads | flushes;
 }

@@ -90,7 +90,12 @@ static void test_errors_are_trapped_while_a_peer_could_acknowledge(void **state)
     assert_true(TRAPS(f.vm.owner_host_id = 0, f.seen.failing = true, f.seen.link = DISK_LINK_WAITS) & DISK_TRAP_READS);
     assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING),
                      DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
-    assert_int_equal(TRAPS(f.vm.owner_host_id = 1, f.seen.link = DISK_LINK_WAITS), DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 1, f.seen.leads = true, f.seen.link = DISK_LINK_WAITS),
+                     DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.seen.link = DISK_LINK_WAITS, f.seen.other = DISK_DATA_UNKNOWN), DISK_TRAP_ALL);
+    /* The first run on a disk of an earlier release. */
+    assert_int_equal(TRAPS(f.disk.writes_durable = false, f.vm.epoch = 1, f.spec.vars_disk_id = f.disk.disk_id = 5),
+                     DISK_TRAP_ALL);
     assert_int_equal(TRAPS(f.seen.link = DISK_LINK_OFF), 0);
     assert_int_equal(TRAPS(f.record.level = 3), 0);
 }
@@ -104,6 +109,11 @@ static void test_errors_pass_where_data_depends_on_them(void **state)
                      DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
     assert_false(TRAPS(f.vm.owner_host_id = 0, f.seen.failing = true) & DISK_TRAP_READS);
     assert_int_equal(TRAPS(f.disk.writes_durable = false), DISK_TRAP_WRITES | DISK_TRAP_READS);
+    assert_false(TRAPS(f.disk.writes_durable = f.vm.discs_optional = false, f.vm.epoch = 1,
+                       f.spec.vars_disk_id = f.disk.disk_id = 5) &
+                 DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.seen.link = DISK_LINK_WAITS, f.other.state = DROVER__COPY_STATE__COPY_STATE_FILLING),
+                     DISK_TRAP_WRITES);
 }
 
 int main(void)

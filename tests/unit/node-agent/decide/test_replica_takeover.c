@@ -164,6 +164,19 @@ static void test_one_inconsistent_disk_keeps_all_from_taking_over(void **state)
     assert_takes_over(world);
 }
 
+static void test_a_replica_whose_errors_were_not_trapped_waits(void **state)
+{
+    struct world *world = *state;
+    const struct disk_seen seen = {.made = true, .attached = true, .own = DISK_DATA_WHOLE, .size_bytes = 40 * GIB};
+    const struct disk_view view = {.host_id = 2, .incarnation = "run8", .settled = true, .untrapped = true};
+    struct disk_plan plan;
+    run(world, NEW_MACHINE, 1);
+    cut_power(world);
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &seen, &view, &plan);
+    assert_int_equal(plan.word.kind, DISK_WORD_NONE);
+    assert_takes_over(world);
+}
+
 static void test_a_vm_of_an_older_release_waits(void **state)
 {
     run(*state, OLD_MACHINE, 1);
@@ -269,6 +282,7 @@ int main(void)
         STATE_TEST(test_nothing_is_taken_from_a_host_that_owns_the_vm),
         STATE_TEST(test_one_outdated_disk_keeps_all_from_taking_over),
         STATE_TEST(test_one_inconsistent_disk_keeps_all_from_taking_over),
+        STATE_TEST(test_a_replica_whose_errors_were_not_trapped_waits),
         STATE_TEST(test_a_vm_of_an_older_release_waits),
         STATE_TEST(test_a_hot_plug_into_such_a_vm_revokes_durability),
         STATE_TEST(test_level_3_keeps_its_rule),
