@@ -171,8 +171,8 @@ void check_modules(struct check *check)
     } else if (!check->config.no_disks &&
                !(has_module(check, "dm_raid") && has_module(check, "raid1") && has_module(check, "dm_delay"))) {
         check_add(check, "kernel", CHECK_WEAK,
-                  "missing modules dm_raid, raid1 or dm_delay, so a crash just after a drive error can lose writes: "
-                  "use Debian's kernel");
+                  "missing modules dm_raid, raid1 or dm_delay, so a crash just after a drive error can lose writes, "
+                  "and VMs wait for their last host after a power failure: use Debian's kernel");
     } else if (!check->config.no_disks && !(has_module(check, "xfrm_user") && has_module(check, "esp4"))) {
         check_add(check, "kernel", CHECK_WEAK,
                   "missing modules xfrm_user or esp4, which encrypt-replication needs: use Debian's kernel");

@@ -351,25 +351,30 @@ static int set_queueing(const struct step *step, bool queues)
     return device_map_message(step->names.low.text, queues ? "queue_if_no_path" : "fail_if_no_path");
 }
 
-/* `linked_minor`: the replica has a link, or is about to. 0 keeps DISK_TRAP_NOTE_ENDING as the last link left it. */
-static int set_traps(const struct disk_work *work, const char *uid, uint32_t linked_minor, unsigned traps, uint32_t lock_ms)
+/* With lock_low(). `linked_minor`: the replica has a link, or is about to. 0 keeps DISK_TRAP_NOTE_ENDING as the last link left it. */
+static int put_traps(const struct disk_work *work, const char *uid, uint32_t linked_minor, unsigned traps)
 {
     struct device_map_info volume;
     struct drbd_state state;
-    CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + lock_ms);
-    if (linked_minor != 0 && traps != DISK_TRAP_ALL) {
-        (void)error_trap_note(work->folder, linked_minor, false); /* a flush must not stay hidden because the system disk fails */
+    if ((traps & DISK_TRAP_FLUSHES) != 0 && (disk_work_read_state(linked_minor, &state) != 0 || state.link == DRBD_LINK_ALONE ||
+                                             state.disk <= DRBD_DISK_INCONSISTENT)) {
+        return -EBUSY; /* DRBD has moved on since droverd chose them */
     }
-    if (lock < 0) {
-        return lock;
-    }
-    if (work->pool->ops->device(work->pool, name_of_replica(uid).text, &volume) != 0) {
-        return 0;
-    }
-    int error = error_trap_set(work->folder, uid, &volume, traps);
-    bool complete = error == 0 && traps == DISK_TRAP_ALL && disk_work_read_state(linked_minor, &state) == 0 &&
+    int note_error = linked_minor != 0 && traps != DISK_TRAP_ALL ? error_trap_note(work->folder, linked_minor, false) : 0;
+    bool active = work->pool->ops->device(work->pool, name_of_replica(uid).text, &volume) == 0;
+    int error = active ? error_trap_set(work->folder, uid, &volume, traps) : 0;
+    bool complete = active && error == 0 && traps == DISK_TRAP_ALL && disk_work_read_state(linked_minor, &state) == 0 &&
                     state.disk > DRBD_DISK_INCONSISTENT; /* no earlier error has detached it */
-    return complete ? error_trap_note(work->folder, linked_minor, true) : error;
+    return complete ? error_trap_note(work->folder, linked_minor, true) : error != 0 ? error : note_error;
+}
+
+static int set_traps(const struct disk_work *work, const char *uid, uint32_t linked_minor, unsigned traps, uint32_t lock_ms)
+{
+    CLEANUP(cleanup_fd) int lock = disk_pause_lock_low(work->folder, uid, disk_pause_now_ms() + lock_ms);
+    if (lock < 0 && linked_minor != 0 && traps != DISK_TRAP_ALL) {
+        (void)error_trap_note(work->folder, linked_minor, false); /* the link is set up anyway; droverd repeats both */
+    }
+    return lock < 0 ? lock : put_traps(work, uid, linked_minor, traps);
 }
 
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
@@ -959,7 +964,10 @@ static int promote(struct step *step)
                 return error;
             }
         }
-        error = become_primary(step, step->order->alone, force);
+        if (step->order->alone && error_trap_exists(step->order->uid)) {
+            error = set_traps(step->work, step->order->uid, 0, 0, TOOL_MS); /* its bitmap depends on flushes */
+        }
+        error = error != 0 ? error : become_primary(step, step->order->alone, force);
         if (error != 0) {
             return fail(step, error, "cannot activate it on this host");
         }

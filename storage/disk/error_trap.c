@@ -100,10 +100,11 @@ static int change_path(const char *folder, const char *disk_uid, const struct de
 int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps)
 {
     struct device_map_info low, raid, route;
-    if (!find_layer(disk_uid, "-low", &low) || (traps == 0 && !error_trap_exists(disk_uid))) {
-        return 0;
+    int error = device_map_info(name_of_layer(disk_uid, "-low").text, &low);
+    if (error != 0 || !low.active || (traps == 0 && !error_trap_exists(disk_uid))) {
+        return error == -ENXIO ? 0 : error;
     }
-    int error = put_raid(disk_uid, volume, &raid);
+    error = put_raid(disk_uid, volume, &raid);
     if (error != 0) {
         return error;
     }
@@ -120,8 +121,11 @@ int error_trap_note(const char *folder, uint32_t minor, bool complete)
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/" DISK_ATTACH_NOTE "%" PRIu32 DISK_TRAP_NOTE_ENDING, folder, minor);
+    if (complete == (access(path, F_OK) == 0)) {
+        return 0;
+    }
     if (complete) {
-        return access(path, F_OK) == 0 ? 0 : file_replace(path, "", 0, 0600, FILE_FOR_GOOD);
+        return file_replace(path, "", 0, 0600, FILE_FOR_GOOD);
     }
     return unlink(path) == 0 ? file_sync_folder(folder) : errno == ENOENT ? 0 : -errno;
 }

@@ -24,6 +24,7 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/replica_takeover.h"
 #include "consensus/state/storage/write_cache.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_peers.h"
@@ -108,6 +109,7 @@ struct entry {
     unsigned refusals;    /* as in disk_view */
     uint64_t ready_index, behind_index, blocked_index; /* the same */
     bool is_clean;        /* it was attached at the last look, without evidence of a detach */
+    bool told_untrapped;  /* the log file says why it does not take over */
     uint64_t ready_ms;    /* when it was last reported ready */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
@@ -1308,6 +1310,11 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
         .see = see,
         .owner = part->engine,
     };
+    if (view.untrapped && !entry->told_untrapped && replica_takeover_allowed(cluster_state_view(context->state), disk, view.host_id)) {
+        entry->told_untrapped = true;
+        log_warn(context->log, "disk=%s: a drive error before the reboot could have gone unnoticed, so this replica waits for its peer: "
+                 "start that host, or see `drover disk choose-replica`", disk->name);
+    }
     set_pace(disks, disk, seen.leads);
     disk_engine_skip_flushes(part->engine, disk->uid,
                              barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
