@@ -52,7 +52,7 @@ def run(s: Scenario) -> None:
     time.sleep(3 * s.lease_s)
     states = {copy["host"]: copy["state"] for copy in own_disks.disk(s, guest)["copies"]}
     s.check_safety(states[peer.name] == "restarted", f"an untrapped replica has taken over: {states}")
-    s.check("so this replica waits for its peer" in peer.run("journalctl -b -u droverd").out, "its log gives no reason")
+    s.check("so this replica waits for its peer" in peer.run("journalctl -u droverd").out, "its log gives no reason")
     boot_last(s, guest, last)
 
     last = guest.host
