@@ -98,6 +98,12 @@ def wait_pair(s: Scenario, guest: Guest, hosts: set[str], timeout: float = 120) 
          lambda found: {(copy["host"], copy["state"]) for copy in found["copies"]} == {(host, "current") for host in hosts}, timeout)
 
 
+def queue_limit(host: Host, uid: str, name: str) -> int:
+    """A limit of the request queue of this disk's DRBD device."""
+    minor = f"$(drbdsetup events2 --now drover-{uid} | grep -om1 'minor:[0-9]*' | cut -d: -f2)"
+    return int(host.run(f"cat /sys/block/drbd{minor}/queue/{name}").out)
+
+
 def read_copy(host: Host, uid: str, path: str) -> None:
     """What the records' check looks at, from below: also where the copy is not in use."""
     read_areas(host, f"dd if=/dev/mapper/drover-{uid}-data iflag=direct", path)

@@ -30,8 +30,7 @@ def check_copy_is_thin(s: Scenario) -> None:
         host, uid = s.lab.host(copy["host"]), disk["uid"]
         taken_mib = int(host.run(f"dmsetup status drover-drover--{uid}").out.split()[3]) * 512 // MIB
         s.check(taken_mib < 16, f"an empty disk of 64 MiB takes {taken_mib} on {host.name}")
-        most = host.run("cat /sys/block/drbd*/queue/discard_max_bytes").out.split()
-        s.check(bool(most) and "0" not in most, f"guests on {host.name} can't discard: {most}")
+        s.check(own_disks.queue_limit(host, uid, "discard_max_bytes") > 0, f"guests on {host.name} can't discard")
         paths = host.run(f"dmsetup deps drover-{uid}-low; losetup -l").out
         s.check(paths.startswith("1 dependencies") and "memfd" not in paths, f"something is left on {host.name}: {paths}")
 

@@ -73,8 +73,8 @@ def move_replicated(s: Scenario, guest: Guest) -> None:
     s.cluster.ask("snapshot", "create", guest.name, "before")
     dying_disk.refused(s, "--leave-snapshots", "disk", "move", guest.name, "--pool", "hdd")
     move(s, guest, "hdd", "--leave-snapshots", "--copies", "1")
-    limits = host.run("cat /sys/block/drbd*/queue/max_hw_sectors_kb").out.split()
-    s.check("4" not in limits, f"DRBD splits the requests of a disk with one replica into 4 KiB: {limits}")
+    limit_kib = own_disks.queue_limit(host, own_disks.disk(s, guest)["uid"], "max_hw_sectors_kb")
+    s.check(limit_kib > 4, f"DRBD splits the requests of a disk with one replica into {limit_kib} KiB")
 
 
 def move_to_full(s: Scenario, guest: Guest, nas: nfs.Ganesha) -> None:
