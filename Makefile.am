@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # One makefile for the whole tree; each folder's part is its local.mk.
 ACLOCAL_AMFLAGS = -I m4
-AM_CFLAGS = -std=gnu17 -g $(WARN_CFLAGS) $(SANITIZE_FLAGS) -pthread
+AM_CFLAGS = $(LANGUAGE_CFLAGS) -g $(WARN_CFLAGS) $(SANITIZE_FLAGS) -pthread
 AM_CPPFLAGS = -I$(top_srcdir) -I$(top_builddir) -D_GNU_SOURCE -DDROVER_VERSION='"$(PACKAGE_VERSION)"'
 AM_LDFLAGS = $(SANITIZE_FLAGS) -pthread
 
@@ -32,7 +32,7 @@ AM_LOG_FLAGS = 2048
 noinst_PROGRAMS += tests/memory_limit
 tests_memory_limit_SOURCES = tests/memory_limit.c
 # It looks at others, and needs no sanitizer itself.
-tests_memory_limit_CFLAGS = -std=gnu17 -g $(WARN_CFLAGS)
+tests_memory_limit_CFLAGS = $(LANGUAGE_CFLAGS) -g $(WARN_CFLAGS)
 tests_memory_limit_LDFLAGS =
 
 include base/local.mk

@@ -15,6 +15,22 @@ AC_PROG_RANLIB
 AC_PROG_MKDIR_P
 PKG_PROG_PKG_CONFIG
 
+# C23. GCC 12, which builds the packages for Debian 12, knows it only by the name of its draft.
+AC_DEFUN([DROVER_TRY_CFLAG],
+  [AC_MSG_CHECKING([whether $CC accepts $1])
+   saved_CFLAGS=$CFLAGS
+   CFLAGS="$CFLAGS $1"
+   AC_COMPILE_IFELSE([AC_LANG_PROGRAM([], [])], [accepted=yes], [accepted=no])
+   CFLAGS=$saved_CFLAGS
+   AC_MSG_RESULT([$accepted])
+   AS_IF([test $accepted = yes], [LANGUAGE_CFLAGS="$LANGUAGE_CFLAGS $1"], [$2])])
+LANGUAGE_CFLAGS=
+DROVER_TRY_CFLAG([-std=gnu23],
+  [DROVER_TRY_CFLAG([-std=gnu2x], [AC_MSG_ERROR([$CC does not compile C23: use GCC 16, or the GCC of Debian 12 or 13])])])
+# Since GCC 15, {0} clears only the first member of a union. The rest would reach the kernel, guests and peers uninitialized.
+DROVER_TRY_CFLAG([-fzero-init-padding-bits=all])
+AC_SUBST([LANGUAGE_CFLAGS])
+
 AC_CHECK_PROG([PROTOC_C], [protoc-c], [protoc-c])
 AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing: install protobuf-c-compiler])])
 

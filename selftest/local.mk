@@ -4,5 +4,5 @@ bin_PROGRAMS += drover-selftest
 drover_selftest_SOURCES = selftest/main.c selftest/guest.c selftest/guest.h selftest/pattern.c selftest/pattern.h \
 	backup/initramfs.c backup/child.c \
 	base/buffer.c base/check.c base/clock.c base/err.c base/file.c base/process.c
-drover_selftest_CFLAGS = -std=gnu17 -g $(WARN_CFLAGS) -pthread
+drover_selftest_CFLAGS = $(LANGUAGE_CFLAGS) -g $(WARN_CFLAGS) -pthread
 drover_selftest_LDFLAGS = -static -pthread

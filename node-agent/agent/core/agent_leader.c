@@ -445,7 +445,7 @@ int agent_leader_create(const struct member_context *context, struct agent_raft 
         .send_confirm = op_send_confirm,
         .send_lease_reply = op_send_lease_reply,
         .voters = op_voters,
-        .unreachable = op_unreachable,
+        .is_unreachable = op_unreachable,
         .power = op_power,
         .note = op_note,
         .random_text = op_random_text,

@@ -33,7 +33,7 @@ struct controller_ops {
     /* The ids of raft's voters now; returns how many. */
     unsigned (*voters)(void *owner, uint64_t *ret_ids, unsigned size);
     /* The host's agent accepts no connection. Unlike a lease, this also covers hosts that have shut down. May be NULL. */
-    bool (*unreachable)(void *owner, uint64_t host_id);
+    bool (*is_unreachable)(void *owner, uint64_t host_id);
     /* Worth a log line, not a decision. */
     void (*note)(void *owner, const char *text);
     /* Runs a host's fence agent; its end comes by controller_power_answer() with the same

@@ -30,8 +30,8 @@ static bool has_lasted(uint64_t since_ms, uint64_t limit_ms, uint64_t now_ms)
 
 static bool is_unreachable(const struct controller *controller, uint64_t host_id)
 {
-    return host_id != controller->own_host_id && controller->ops->unreachable != NULL &&
-           controller->ops->unreachable(controller->owner, host_id);
+    return host_id != controller->own_host_id && controller->ops->is_unreachable != NULL &&
+           controller->ops->is_unreachable(controller->owner, host_id);
 }
 
 bool controller_boot_is_quiet(const struct controller *controller, uint64_t now_ms)

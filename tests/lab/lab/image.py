@@ -312,7 +312,7 @@ def compiled(source, *flags):
     folder, file = os.path.split(source)
     stem = os.path.join(paths.cache_dir(), file[:-2])
     work = f"{stem}.{os.urandom(8).hex()}"
-    done = subprocess.run(["cc", "-std=gnu17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra",
+    done = subprocess.run(["cc", "-std=gnu2x", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra",
                            "-Werror", "-o", os.path.abspath(work), file, *(flags or ("-static", "-pthread"))],
                           cwd=folder, capture_output=True, text=True, check=False)
     if done.returncode != 0:

@@ -46,6 +46,10 @@ check_PROGRAMS += tests/unit/base/test_key_text
 tests_unit_base_test_key_text_SOURCES = tests/unit/base/test_key_text.c tests/unit/support/unit.h
 tests_unit_base_test_key_text_LDADD = base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/base/test_language
+tests_unit_base_test_language_SOURCES = tests/unit/base/test_language.c tests/unit/support/unit.h
+tests_unit_base_test_language_LDADD = base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/base/test_log
 tests_unit_base_test_log_SOURCES = tests/unit/base/test_log.c tests/unit/support/unit.h
 tests_unit_base_test_log_LDADD = base/libbase.a $(UNIT_LIBS)

@@ -55,7 +55,7 @@ static void propose(struct raft_cluster *cluster, Drover__Command *command)
 static void host_add(struct raft_cluster *cluster, uint64_t id)
 {
     uint8_t hash[32] = {(uint8_t)id};
-    char name[8];
+    char name[16];
     (void)snprintf(name, sizeof(name), "h%u", (unsigned)id);
     Drover__TokenCreate token = DROVER__TOKEN_CREATE__INIT;
     token.token_id = name;

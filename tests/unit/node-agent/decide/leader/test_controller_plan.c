@@ -75,7 +75,7 @@ static void note(void *owner, const char *text)
 {
 }
 
-static bool unreachable(void *owner, uint64_t host_id)
+static bool is_unreachable(void *owner, uint64_t host_id)
 {
     return ((struct fixture *)owner)->off_id == host_id;
 }
@@ -84,7 +84,7 @@ static const struct controller_ops ops = {.propose = propose,
                                           .send_confirm = send_confirm,
                                           .send_lease_reply = send_lease_reply,
                                           .voters = voters,
-                                          .unreachable = unreachable,
+                                          .is_unreachable = is_unreachable,
                                           .note = note};
 
 static int setup(void **state)
