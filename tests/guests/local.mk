@@ -6,8 +6,9 @@ TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset
 	tests/guests/feeder.elf tests/guests/button.elf tests/guests/pit.elf tests/guests/generation.elf tests/guests/tpm.elf
 TEST_GUESTS += tests/guests/large.elf tests/guests/inventory.elf tests/guests/hang.elf tests/guests/tcp_echo.elf
 TEST_GUESTS += tests/guests/responder.elf
+# Some assemblers add a note by default, which would end up in the raw firmware images.
 GUEST_CFLAGS = $(LANGUAGE_CFLAGS) -m64 -O2 -Wall -Wextra -ffreestanding -fno-pie -fno-stack-protector \
-	-fcf-protection=none -mno-red-zone -mgeneral-regs-only -fno-asynchronous-unwind-tables
+	-fcf-protection=none -mno-red-zone -mgeneral-regs-only -fno-asynchronous-unwind-tables -Wa,-mx86-used-note=no
 GUEST_LINK = -nostdlib -static -no-pie -Wl,--build-id=none -Wl,-z,max-page-size=4096 \
 	-Wl,-z,noexecstack -Wl,--no-warn-rwx-segments
 GUEST_PARTS = tests/guests/start.S tests/guests/guest.c tests/guests/guest.h tests/guests/guest.lds
