@@ -47,10 +47,9 @@ def run(s: Scenario) -> None:
     host.run("blkdiscard /dev/mapper/drover-ballast")
     s.check(has_mib(host) >= before - 1, f"the file had {before} MiB, and has {has_mib(host)} after a discard")
 
-    # As a build before has left it.
-    host.run(f"lvchange -q {OURS} --discards passdown drover/pool && "
-             f"dd if=/dev/urandom of=/dev/mapper/drover-ballast bs=1M oflag=direct status=none count={WRITTEN_MIB}", timeout=120)
-    host.run("systemctl stop droverd && blkdiscard /dev/mapper/drover-ballast")
+    # As a build before has left it. A running agent would correct the setting at its next check of the pool.
+    host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-ballast bs=1M oflag=direct status=none count={WRITTEN_MIB}", timeout=120)
+    host.run(f"systemctl stop droverd && lvchange -q {OURS} --discards passdown drover/pool && blkdiscard /dev/mapper/drover-ballast", timeout=120)
     lost = has_mib(host)
     s.check(lost <= size_mib - WRITTEN_MIB + 1, f"nothing was lost: {lost} of {size_mib} MiB")
     host.run("systemctl start droverd")
