@@ -27,6 +27,7 @@ storage_libstorage_a_SOURCES = \
 	storage/disk/snapshot_order.h \
 	storage/disk/tracked_snapshot.c storage/disk/tracked_snapshot.h \
 	storage/disk/error_trap.c storage/disk/error_trap.h \
+	storage/disk/read_gate.c storage/disk/read_gate.h \
 	storage/disk/volume_head.c storage/disk/volume_head.h \
 	storage/drbd/discard_limit.c storage/drbd/discard_limit.h \
 	storage/drbd/drbd_control.c storage/drbd/drbd_control.h \

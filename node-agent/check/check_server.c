@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,6 +135,16 @@ static bool has_module(const struct check *check, const char *name)
                           sizeof(said)) == 0;
 }
 
+static size_t count_layers(const struct check *check, const char *suffix)
+{
+    char pattern[PATH_MAX];
+    glob_t found = {0};
+    (void)snprintf(pattern, sizeof(pattern), "%s/dev/mapper/drover-????????????????%s", check->root, suffix);
+    size_t count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    globfree(&found);
+    return count;
+}
+
 /* The loaded module, or else the one that would be loaded. False if its version is unknown. */
 static bool has_other_drbd(const struct check *check)
 {
@@ -173,6 +184,10 @@ void check_modules(struct check *check)
         check_add(check, "kernel", CHECK_WEAK,
                   "missing modules dm_raid, raid1 or dm_delay, so a crash just after a drive error can lose writes, "
                   "and VMs wait for their last host after a power failure: use Debian's kernel");
+    } else if (count_layers(check, "-gate") < count_layers(check, "-data")) {
+        check_add(check, "kernel", CHECK_WEAK,
+                  "a replica has no read gate, so a crash just after a read error can lose a write: "
+                  "run `drover cluster update --finish`, and then `drover node reboot`");
     } else if (!check->config.no_disks && !(has_module(check, "xfrm_user") && has_module(check, "esp4"))) {
         check_add(check, "kernel", CHECK_WEAK,
                   "missing modules xfrm_user or esp4, which encrypt-replication needs: use Debian's kernel");

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/storage/detach_evidence.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/file.h"
 #include "storage/disk/disk_task.h"
 #include "storage/storage_text.h"
@@ -61,5 +64,8 @@ void detach_evidence_clear(const char *folder, uint32_t slot)
 {
     char path[PATH_MAX];
     note_path(folder, slot, DISK_ERROR_NOTE_ENDING, path);
-    (void)unlink(path); /* else the next look finds it again */
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0) { /* a read gate holds it while the replica still looks whole */
+        (void)unlink(path);                             /* else the next look finds it again */
+    }
 }

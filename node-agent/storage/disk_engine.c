@@ -131,6 +131,8 @@ struct disk_engine {
     uv_poll_t events;
     int events_fd; /* -1: none yet */
     int mapper_fd; /* readable after an event of any device-mapper device; -1: none yet */
+    int gates_fd;  /* the same, since the last `gate_job` began; only in the first engine */
+    struct disk_job *gate_job;
     unsigned handles;
     char *states; /* the kernel's text */
     void (*closed)(void *owner);
@@ -808,10 +810,34 @@ static void measure(struct disk_engine *engine, uint64_t now_ms)
 }
 
 /* The first I/O error below a replica is such an event: it fails the path of the lowest layer. */
-static bool has_mapper_event(const struct disk_engine *engine)
+static bool has_mapper_event(int fd)
 {
-    struct pollfd watched = {.fd = engine->mapper_fd, .events = POLLIN};
+    struct pollfd watched = {.fd = fd, .events = POLLIN};
     return poll(&watched, 1, 0) > 0;
+}
+
+static void on_gates_released(void *owner, struct disk_job *job, const struct disk_work_result *result)
+{
+    struct disk_engine *engine = owner;
+    (void)job;
+    engine->gate_job = NULL;
+    if (result->error.code != 0) {
+        cleanup_fd(&engine->gates_fd); /* so it is repeated */
+    }
+}
+
+/* For all pools, and before they are ready: a scan needs DRBD's lock, whose holder may wait for a read in a gate. */
+static void release_gates(struct disk_engine *engine)
+{
+    if (engine->gate_job != NULL || (engine->gates_fd >= 0 ? !has_mapper_event(engine->gates_fd) : access("/proc/drbd", F_OK) != 0)) {
+        return;
+    }
+    const struct disk_work work = work_of(engine, DISK_WORK_GATES);
+    cleanup_fd(&engine->gates_fd);
+    engine->gates_fd = open("/dev/mapper/control", O_RDONLY | O_CLOEXEC); /* events count from here on */
+    if (engine->gates_fd >= 0 && disk_job_start(engine->jobs, &work, NULL, on_gates_released, engine, &engine->gate_job) != 0) {
+        cleanup_fd(&engine->gates_fd);
+    }
 }
 
 static void tick(struct disk_engine *engine)
@@ -838,7 +864,7 @@ static void tick(struct disk_engine *engine)
         set_paces(engine);
         set_traps(engine);
     }
-    uint64_t pause_ms = engine->fills || has_mapper_event(engine) ? SPACE_SOON_MS : SPACE_MS;
+    uint64_t pause_ms = engine->fills || has_mapper_event(engine->mapper_fd) ? SPACE_SOON_MS : SPACE_MS;
     if (engine->emptying[0] != '\0' && engine->pool_done != NULL &&
         now >= engine->pool_ms + EMPTIED_MS) {
         disk_engine_done done = engine->pool_done;
@@ -857,6 +883,7 @@ static void tick(struct disk_engine *engine)
 
 static void on_tick(uv_timer_t *timer)
 {
+    release_gates(timer->data);
     for (struct disk_engine *engine = timer->data; engine != NULL; engine = engine->next) {
         tick(engine);
     }
@@ -1353,7 +1380,7 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
     engine->file_pool_bytes = config->file_pool_bytes;
     engine->states = states;
     engine->events_fd = -1;
-    engine->mapper_fd = -1;
+    engine->mapper_fd = engine->gates_fd = -1;
     (void)snprintf(engine->folder, sizeof(engine->folder), "%s", config->folder);
     engine->timer.data = engine;
     engine->handles = 1;
@@ -1375,7 +1402,8 @@ struct disk_engine *disk_engine_of_pool(struct disk_engine *first, const struct 
     }
     struct disk_engine *engine = *at;
     *engine = (struct disk_engine){.first = first, .word = *word, .loop = first->loop, .ops = first->ops, .owner = first->owner,
-                                   .jobs = first->jobs, .states = first->states, .events_fd = -1, .mapper_fd = -1};
+                                   .jobs = first->jobs, .states = first->states, .events_fd = -1, .mapper_fd = -1,
+                                   .gates_fd = -1};
     engine->storage = pool_open(engine->word.text);
     memcpy(engine->folder, first->folder, sizeof(engine->folder));
     look(engine);
@@ -1429,6 +1457,7 @@ static void free_one(struct disk_engine *engine)
         free(engine->disks[i]);
     }
     cleanup_fd(&engine->mapper_fd);
+    cleanup_fd(&engine->gates_fd);
     cleanup_fd(&engine->events_fd);
     for (struct disk_snapshot *snapshot = engine->snapshots, *next; snapshot != NULL; snapshot = next) {
         next = snapshot->next;

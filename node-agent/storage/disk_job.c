@@ -72,6 +72,7 @@ static uint32_t limit_ms(const struct disk_work *work)
     case DISK_WORK_PACE:
     case DISK_WORK_MEASURE:
     case DISK_WORK_TRAPS:
+    case DISK_WORK_GATES:
         break;
     }
     return ORDER_MS;

@@ -329,7 +329,7 @@ static void search(struct job *job)
     if (rv != 0) {
         (void)error_set(&job->err, rv, "cannot repair DRBD's metadata: %s", err_text(rv));
     }
-    check_suspects(job, offsets, job->view->scans ? repair_search_waiting(job->view->uid, offsets) : 0);
+    check_suspects(job, offsets, job->view->scans ? drbd_debug_waiting(job->view->uid, offsets) : 0);
     size_t count = repair_search_log(DISK_MINOR_FIRST + job->view->slot, offsets);
     check_suspects(job, offsets, count);
     if ((job->view->scans || count == 0) && job->count == before && (!in_head || rv != 0) &&

@@ -13,7 +13,6 @@
 #include "base/cleanup.h"
 #include "standby/repair/repair_device.h"
 #include "storage/disk/disk_task.h"
-#include "storage/drbd/drbd_debug.h"
 #include "storage/drbd/drbd_metadata.h"
 
 #define RECORD_SIZE  8192
@@ -25,7 +24,7 @@
 #define LOG_FIRST_EXTENT 41u
 #define LOG_EXTENT_BYTES (UINT64_C(4) << 20)
 
-/* See drbd_report_io_error() for a guest's request, and drbd_peer_request_endio() for all others. */
+/* See drbd_report_io_error() for a guest's request, and drbd_peer_request_endio() for all others. read_gate.c adds its own. */
 bool repair_search_parse(const char *line, uint32_t minor, uint64_t *ret_offset)
 {
     char device[24];
@@ -63,27 +62,6 @@ size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]
         }
     }
     return count < REPAIR_SEARCH_MAX ? count : REPAIR_SEARCH_MAX;
-}
-
-/* Each table of drbd_debugfs.c that lists requests has the columns sector, size and direction, in this order. */
-size_t repair_search_parse_waiting(const char *text, uint64_t ret_offsets[REPAIR_SEARCH_MAX])
-{
-    size_t count = 0;
-    for (const char *at = strchr(text, '\t'); at != NULL && count < REPAIR_SEARCH_MAX; at = strchr(at + 1, '\t')) {
-        char sector[16], direction[2];
-        if (sscanf(at + 1, "%14[0-9]%*1[\t]%*[0-9]%*1[\t]%1[RW]", sector, direction) == 2) {
-            ret_offsets[count++] = strtoull(sector, NULL, 10) * LOST_SECTOR_BYTES;
-        }
-    }
-    return count;
-}
-
-size_t repair_search_waiting(const char *disk_uid, uint64_t ret_offsets[REPAIR_SEARCH_MAX])
-{
-    char text[RECORD_SIZE];
-    drbd_debug_read(disk_uid, "volumes/0/oldest_requests", text, sizeof(text) / 2);
-    drbd_debug_read(disk_uid, "in_flight_summary", text + strlen(text), sizeof(text) / 2);
-    return repair_search_parse_waiting(text, ret_offsets);
 }
 
 struct scan {

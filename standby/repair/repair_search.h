@@ -7,18 +7,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/drbd/drbd_debug.h"
+
 struct error;
 struct repair_device;
 
-#define REPAIR_SEARCH_MAX 64u
+#define REPAIR_SEARCH_MAX DRBD_DEBUG_WAITING_MAX
 
 /* Whether this line of the kernel's log is about a failed local request of that DRBD device. Pure. */
 bool repair_search_parse(const char *line, uint32_t minor, uint64_t *ret_offset);
 /* The latest distinct offsets in the kernel's log. Returns their number. */
 size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
-/* The same for the oldest requests of the guest and of the peer that DRBD waits for. */
-size_t repair_search_waiting(const char *disk_uid, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
-size_t repair_search_parse_waiting(const char *text, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
 
 /* A scan cannot read this offset. True ends it. */
 typedef bool (*repair_search_found)(void *owner, uint64_t offset);

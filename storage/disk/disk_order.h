@@ -74,7 +74,7 @@ struct disk_order {
     bool forget;      /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
     bool checksums;   /* CONNECT, with `discard`: blocks that are equal on both sides are not rewritten */
     bool full_resync; /* DISCONNECT: a wrong peer may have cleared the bitmap, so the next resync ignores it */
-    bool traps;       /* CONNECT: DISK_TRAP_WRITES is in force before a new link */
+    bool traps;       /* new layers include read_gate.h; CONNECT: DISK_TRAP_WRITES is in force before a new link */
     bool alone;
     bool expendable;                    /* the local replica is out of date, so its pending writes may fail */
     bool half_filled;                   /* PROMOTE, with `alone`: even if the replica is inconsistent */

@@ -258,6 +258,7 @@ static int pause_writes(const struct disk_work *work, struct disk_work_result *r
 void disk_snapshot_mend(const struct storage_pool *pool, const char *folder, const char *disk_uid)
 {
     const struct storage_name devices[] = {pool->ops->device_name(pool, name_of_replica(disk_uid).text),
+                                           name_of_layer(disk_uid, "-gate"), name_of_layer(disk_uid, "-data"),
                                            name_of_layer(disk_uid, "")};
     disk_pause_recover(folder, disk_uid);
     for (size_t i = 0; i < sizeof(devices) / sizeof(devices[0]); i++) {

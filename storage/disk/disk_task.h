@@ -18,7 +18,7 @@
 #define DISK_MINOR_FIRST  10000u
 /* Followed by a DRBD minor, in the folder: holds the boot ID of the last attach, until DISK_ORDER_DETACH. */
 #define DISK_ATTACH_NOTE "minor-"
-/* After that name: DRBD's helper has seen an I/O error detach the replica while the disk was open for writing. */
+/* After that name: an I/O error has detached the replica, or is about to, while the disk is open for writing. */
 #define DISK_ERROR_NOTE_ENDING ".failed"
 /* After that name: all of DISK_TRAP_ALL was in force when the replica last had a link. It outlasts a boot. */
 #define DISK_TRAP_NOTE_ENDING ".trapped"
@@ -40,6 +40,7 @@ enum disk_work_kind {
     DISK_WORK_PACE,    /* of the disks whose `minor`, `pace` and `skips_flushes` the caller has put into the result */
     DISK_WORK_MEASURE, /* pool_speed.h */
     DISK_WORK_TRAPS,   /* of the disks whose `uid`, `minor` and `traps` the caller has put into the result */
+    DISK_WORK_GATES,   /* read_gate_release() */
 };
 
 /* A disk with a replica on this host. */

@@ -4,7 +4,7 @@
  *
  *   drover-UID          what the VM opens; only while this side is primary
  *   /dev/drbdMINOR      both copies
- *   drover-UID-data     the rest of the volume
+ *   drover-UID-data     the rest of the volume; its reads go through two more layers (read_gate.h)
  *   drover-UID-meta     its beginning: DRBD's metadata, so that what the guest writes never looks like data of this host's
  *   drover-UID-low      turns errors into waiting, with the two layers below it (error_trap.h)
  *   drover/drover-UID   thin volume
@@ -35,6 +35,7 @@
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_snapshot.h"
 #include "storage/disk/error_trap.h"
+#include "storage/disk/read_gate.h"
 #include "storage/disk/volume_head.h"
 #include "storage/drbd/discard_limit.h"
 #include "storage/drbd/drbd_control.h"
@@ -320,18 +321,35 @@ static int borrow_discard_limit(const struct step *step, const struct device_map
     return error != 0 ? error : has;
 }
 
+static int create_data(const struct step *step, const struct device_map_info *low, struct device_map_info *ret_data)
+{
+    char text[ERROR_TRAP_TABLE_SIZE];
+    const struct device_map_table table = read_gate_data_table(step->order->uid, low, META_BYTES, text);
+    return device_map_create(step->names.data.text, name_format("DROVER-DATA-%s", step->order->uid).text, &table, ret_data);
+}
+
+/* A replica without a gate is safer than none. `drover node check` reports it. */
+static int create_gated_data(const struct step *step, const struct device_map_info *low, struct device_map_info *ret_data)
+{
+    if (step->order->traps && read_gate_put(step->order->uid, step->names.minor, low) == 0 && create_data(step, low, ret_data) == 0) {
+        return 0;
+    }
+    int error = read_gate_remove(step->order->uid);
+    return error != 0 ? error : create_data(step, low, ret_data);
+}
+
 static int make_data(struct step *step, const struct device_map_info *volume, const struct device_map_info *low,
                      struct device_map_info *ret_data)
 {
-    char text[128], uuid[64];
-    struct device_map_table table;
+    char text[128];
     bool is_new = device_map_info(step->names.data.text, ret_data) != 0 || !ret_data->active;
+    if (!is_new && ret_data->open_count == 0 && step->order->traps && !read_gate_exists(step->order->uid)) {
+        is_new = device_map_remove(step->names.data.text) == 0; /* it dates from a lower cluster level, or from a replica move */
+    }
     int borrowed = is_new && discard_limit_is_lacking(volume) ? borrow_discard_limit(step, volume) : 0;
-    slice_table(low, META_BYTES, device_map_bytes(volume->major, volume->minor) - META_BYTES, text, sizeof(text), &table);
-    (void)snprintf(uuid, sizeof(uuid), "DROVER-DATA-%s", step->order->uid);
-    int error = borrowed < 0 ? borrowed : device_map_create(step->names.data.text, uuid, &table, ret_data);
+    int error = borrowed < 0 ? borrowed : is_new ? create_gated_data(step, low, ret_data) : create_data(step, low, ret_data);
     if (borrowed != 0) {
-        table = error_trap_low_table(volume, text);
+        const struct device_map_table table = error_trap_low_table(volume, text);
         int returned = device_map_change(step->names.low.text, &table, false);
         error = error != 0 ? error : returned;
     }
@@ -348,6 +366,7 @@ static int set_queueing(const struct step *step, bool queues)
 {
     CLEANUP(cleanup_fd) int lock = lock_low(step);
     (void)lock; /* without it, the message may still arrive */
+    read_gate_set(step->order->uid, queues);
     return device_map_message(step->names.low.text, queues ? "queue_if_no_path" : "fail_if_no_path");
 }
 
@@ -403,6 +422,7 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
     }
     /* Nothing could end an order that waits for a drive which only rejects writes. connect_it() turns queueing on again. */
     (void)device_map_message(step->names.low.text, step->order->expendable ? "fail_if_no_path" : "queue_if_no_path");
+    read_gate_set(uid, !step->order->expendable);
     slice_table(&low, 0, META_BYTES, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-META-%s", uid);
     error = device_map_create(step->names.meta.text, uuid, &table, ret_meta);
@@ -1088,7 +1108,9 @@ static int detach(struct step *step)
 {
     char note[512];
     const struct storage_name route = name_of_layer(step->order->uid, "-route"), raid = name_of_layer(step->order->uid, "-raid");
-    const char *const layers[] = {step->names.data.text, step->names.meta.text, step->names.low.text, route.text, raid.text};
+    const struct storage_name gate = name_of_layer(step->order->uid, "-gate"), gate_raid = name_of_layer(step->order->uid, "-gateraid");
+    const char *const layers[] = {step->names.data.text, gate.text, gate_raid.text, step->names.meta.text,
+                                  step->names.low.text, route.text, raid.text};
     struct drbd_device device;
     let_writes_fail(step);
     int error = demote(step);
@@ -1132,9 +1154,9 @@ static int grow_layers(struct step *step)
         CLEANUP(cleanup_fd) int lock = lock_low(step);
         error = lock < 0 ? lock : error_trap_grow(step->order->uid, &volume);
     }
+    error = error == 0 && read_gate_exists(step->order->uid) ? read_gate_put(step->order->uid, step->names.minor, &low) : error;
     if (error == 0) {
-        slice_table(&low, META_BYTES, device_map_bytes(volume.major, volume.minor) - META_BYTES, text,
-                    sizeof(text), &table);
+        table = read_gate_data_table(step->order->uid, &low, META_BYTES, text);
         disk_pause_limit(QUIET_MS); /* a request may wait for a repair, which needs this order's lock */
         error = device_map_change(step->names.data.text, &table, false);
         disk_pause_unlimit();
@@ -1533,10 +1555,10 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
 /* A path that has failed is tried again when its volume can be read: what was queued goes on, or fails it anew. */
 static bool try_again(const struct storage_pool *pool, const char *uid)
 {
-    char text[512], message[48];
+    char message[48];
     struct device_map_info volume;
     const struct storage_name low = name_of_layer(uid, "-low");
-    if (device_map_status(low.text, text, sizeof(text)) != 0 || strstr(text, " F ") == NULL) {
+    if (!error_trap_path_has_failed(low.text)) {
         return false;
     }
     if (pool->ops->device(pool, name_of_replica(uid).text, &volume) == 0 && read_volume(pool, uid) == 0) {
@@ -1856,6 +1878,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
         return set_paces(result);
     case DISK_WORK_TRAPS:
         return set_all_traps(work, result);
+    case DISK_WORK_GATES:
+        return read_gate_release(work->folder);
     case DISK_WORK_MEASURE:
         pool_measure(work->pool, pool_directory(work->pool, work->folder).path, false);
         result->sync_write_us = pool_sync_write_us(pool_directory(work->pool, work->folder).path);

@@ -22,7 +22,7 @@ static uint64_t sectors_of(const struct device_map_info *device)
     return device_map_bytes(device->major, device->minor) / SECTOR;
 }
 
-static bool find_layer(const char *disk_uid, const char *suffix, struct device_map_info *ret_layer)
+bool error_trap_find_layer(const char *disk_uid, const char *suffix, struct device_map_info *ret_layer)
 {
     return device_map_info(name_of_layer(disk_uid, suffix).text, ret_layer) == 0 && ret_layer->active;
 }
@@ -44,13 +44,19 @@ static bool is_path(const char *disk_uid, const struct device_map_info *device)
 struct device_map_info error_trap_path(const char *disk_uid, const struct device_map_info *volume)
 {
     struct device_map_info route;
-    return find_layer(disk_uid, "-route", &route) && is_path(disk_uid, &route) ? route : *volume;
+    return error_trap_find_layer(disk_uid, "-route", &route) && is_path(disk_uid, &route) ? route : *volume;
+}
+
+bool error_trap_path_has_failed(const char *name)
+{
+    char text[4 * ERROR_TRAP_TABLE_SIZE];
+    return device_map_status(name, text, sizeof(text)) == 0 && strstr(text, " F ") != NULL;
 }
 
 bool error_trap_exists(const char *disk_uid)
 {
     struct device_map_info route;
-    return find_layer(disk_uid, "-route", &route);
+    return error_trap_find_layer(disk_uid, "-route", &route);
 }
 
 /* Creates the layer, or gives it this table. `same`: only its size may differ. */
@@ -58,7 +64,7 @@ static int put_layer(const char *disk_uid, const char *suffix, const struct devi
                      struct device_map_info *ret_layer)
 {
     const struct storage_name name = name_of_layer(disk_uid, suffix);
-    if (!find_layer(disk_uid, suffix, ret_layer)) {
+    if (!error_trap_find_layer(disk_uid, suffix, ret_layer)) {
         return device_map_create(name.text, name_format("DROVER-TRAP%s-%s", suffix, disk_uid).text, table, ret_layer);
     }
     if (same && sectors_of(ret_layer) == table->sectors) {
@@ -71,11 +77,12 @@ static int put_layer(const char *disk_uid, const char *suffix, const struct devi
 }
 
 /* Without metadata, the array stores nothing. It never drops its last member. */
-static int put_raid(const char *disk_uid, const struct device_map_info *volume, struct device_map_info *ret_raid)
+int error_trap_put_raid(const char *disk_uid, const char *suffix, const struct device_map_info *below,
+                        struct device_map_info *ret_raid)
 {
-    const struct storage_name text = name_format("raid1 2 0 nosync 1 - %u:%u", volume->major, volume->minor);
-    const struct device_map_table table = {.target = "raid", .parameters = text.text, .sectors = sectors_of(volume)};
-    return put_layer(disk_uid, "-raid", &table, true, ret_raid);
+    const struct storage_name text = name_format("raid1 2 0 nosync 1 - %u:%u", below->major, below->minor);
+    const struct device_map_table table = {.target = "raid", .parameters = text.text, .sectors = sectors_of(below)};
+    return put_layer(disk_uid, suffix, &table, true, ret_raid);
 }
 
 static int put_route(const char *disk_uid, const char *parameters, const struct device_map_info *raid,
@@ -104,7 +111,7 @@ int error_trap_set(const char *folder, const char *disk_uid, const struct device
     if (error != 0 || !low.active || (traps == 0 && !error_trap_exists(disk_uid))) {
         return error == -ENXIO ? 0 : error;
     }
-    error = put_raid(disk_uid, volume, &raid);
+    error = error_trap_put_raid(disk_uid, "-raid", volume, &raid);
     if (error != 0) {
         return error;
     }
@@ -137,7 +144,7 @@ int error_trap_grow(const char *disk_uid, const struct device_map_info *volume)
     int error = 0;
     if (error_trap_exists(disk_uid)) {
         error = device_map_parameters(name_of_layer(disk_uid, "-route").text, text, sizeof(text));
-        error = error != 0 ? error : put_raid(disk_uid, volume, &raid);
+        error = error != 0 ? error : error_trap_put_raid(disk_uid, "-raid", volume, &raid);
         error = error != 0 ? error : put_route(disk_uid, text, &raid, &route);
     }
     const struct device_map_info path = error_trap_path(disk_uid, volume);

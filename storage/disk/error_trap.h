@@ -24,6 +24,13 @@
 struct device_map_table error_trap_low_table(const struct device_map_info *path, char text[ERROR_TRAP_TABLE_SIZE]);
 /* The device below the lowest layer. */
 struct device_map_info error_trap_path(const char *disk_uid, const struct device_map_info *volume);
+/* Whether the disk's layer with this suffix exists, and has a table. */
+bool error_trap_find_layer(const char *disk_uid, const char *suffix, struct device_map_info *ret_layer);
+/* Of a layer with error_trap_low_table(). */
+bool error_trap_path_has_failed(const char *name);
+/* Creates a RAID with the one member `below`, or gives it that size. */
+int error_trap_put_raid(const char *disk_uid, const char *suffix, const struct device_map_info *below,
+                        struct device_map_info *ret_raid);
 bool error_trap_exists(const char *disk_uid);
 /* `traps`: a set of enum disk_trap. With disk_pause_lock_low(). After an error, the earlier set is in force. */
 int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps);

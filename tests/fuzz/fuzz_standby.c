@@ -223,7 +223,7 @@ static bool fuzz_waiting_requests(void)
     char text[BLOCK] = "epoch\tsector\tsize\trw\n0x3\t81920\t8\tR\t12004\n10000\t0\t34359738360\t8\tW\t9\n";
     uint64_t offsets[REPAIR_SEARCH_MAX];
     text[spoil((uint8_t *)text, strlen(text))] = '\0';
-    size_t count = repair_search_parse_waiting(text, offsets);
+    size_t count = drbd_debug_parse_waiting(text, offsets);
     for (size_t i = 0; i < count; i++) {
         CHECK(offsets[i] <= INT64_MAX / 2);
     }

@@ -100,6 +100,7 @@ static bool order(struct look *look, enum disk_order_kind kind)
     next->full_resync = look->seen->intruder != NULL && look->seen->attached && is_source(look);
     next->made_from = look->disk->made_from;
     next->half_filled = look->own->half_filled;
+    next->traps = cluster_state_view(look->state)->level >= DISK_TRAP_LEVEL;
     next->expendable =
         is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) || is(look->own, DROVER__COPY_STATE__COPY_STATE_REMOVING);
     next->own_address =
@@ -671,7 +672,6 @@ static bool join(struct look *look)
     }
     look->plan->order.two_writers = look->moves;
     look->plan->order.patient = filling;
-    look->plan->order.traps = cluster_state_view(look->state)->level >= DISK_TRAP_LEVEL;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
     look->plan->order.checksums = look->own->after_crash;
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);

@@ -8,7 +8,8 @@
 
 /*
  * A verification reads this replica, and an error would detach it under the peer's writes. The peer does not wait for this host, so
- * the trap is set before it starts to write. On the writer's own host, DRBD's helper holds the writes.
+ * the trap is set before it starts to write. On the writer's own host, DRBD's helper holds the writes, and
+ * storage/disk/read_gate.h covers those that pass it.
  */
 static bool may_serve_writer(const Drover__DiskRecord *disk, const Drover__VmRecord *vm, const struct disk_seen *seen,
                              uint64_t host_id)

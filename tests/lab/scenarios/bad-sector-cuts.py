@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A write meets a bad sector, and all hosts lose power before any droverd can report that. It happens on the VM's host, then on the peer.
 
-The stale replica does not serve the VM, even if its host returns alone. If only the VM's host reboots, all its disks go to the peer."""
+The stale replica does not serve the VM, even if its host returns alone. If only the VM's host reboots, all its disks go to the peer.
+That also holds after a read error, if the host fails before DRBD's helper has stored its evidence."""
 from __future__ import annotations
 
 import importlib
@@ -10,18 +11,34 @@ from typing import TYPE_CHECKING, Any
 from lab import own_disks
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/decide/storage", "node-agent/storage", "storage/disk", "consensus/commands/storage")
 FRESH = SPOILS = LONG = True
 cuts = importlib.import_module("scenarios.disk-recovery-cuts")
+drive = importlib.import_module("scenarios.bad-sector")
 # This error arises above the layers that would hold it. It ends with the boot.
 SPOIL = """set -e
 set -- $(dmsetup table {name})
-printf '0 {at} linear %s %d\\n{at} 8 error\\n{after} %d linear %s %d\\n' $4 $5 $(($2 - {after})) $4 $(($5 + {after})) | dmsetup load {name}
+printf '0 {at} linear %s %d\\n{at} 8 error\\n{after} %d linear %s %d\\n' $7 $8 $(($2 - {after})) $7 $(($8 + {after})) | dmsetup load {name}
 dmsetup resume {name}
 """
+# One block of the pool gets medium errors until the next boot: scsi_debug's bad sectors begin at 4660.
+SPOIL_POOL = """set -e
+modprobe -a sd_mod
+modprobe scsi_debug delay=0 lbpu=1 opts=2
+until bad=$(ls {settings}/adapter0/host*/target*/*/block 2>/dev/null) && [ -b /dev/$bad ]; do sleep 0.1; done
+set -- $(dmsetup table drover-pool_tdata)
+at=$(({sector} - $5))
+printf '%s\\n' "0 $at linear $4 $5" "$at 8 linear /dev/$bad 4656" "$((at + 8)) $(($2 - at - 8)) linear $4 $(({sector} + 8))" |
+    dmsetup load drover-pool_tdata
+dmsetup resume drover-pool_tdata
+"""
+# DRBD lets a write pass its helper only in a race of microseconds. Without a helper, it lets all pass.
+NO_HELPER = "echo -n /bin/true > /sys/module/drbd/parameters/usermode_helper"
 
 
 def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: list[Host]) -> str:
@@ -42,12 +59,26 @@ def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: lis
     return checksum
 
 
-def reboot_owner(s: Scenario, guest: Guest, disk: dict[str, Any]) -> None:
+def read_unreported(s: Scenario, guest: Guest, owner: Host, uid: str, cut: list[Host]) -> str:
+    """As write_unreported(), but a read has detached the replica, and DRBD's helper has neither held the write nor stored evidence."""
+    place = cuts.PLACE_MIB + 1
+    s.say(f"a read on {owner.name} meets a bad sector")
+    checksum = owner.run("head -c 1M /dev/urandom | tee /run/new | md5sum").out
+    owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={place} oflag=direct,dsync status=none")
+    owner.run(SPOIL_POOL.format(settings=drive.SETTINGS, sector=drive.find_sector(owner, uid, place)), timeout=60)
+    owner.run(NO_HELPER + drive.READ_UNREPORTED.format(uid=uid, place=place), timeout=20)
+    owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
+    for host in cut:
+        host.power_cut()
+    return checksum
+
+
+def reboot_owner(s: Scenario, guest: Guest, disk: dict[str, Any], fault: Callable[[Scenario, Guest, Host, str, list[Host]], str]) -> None:
     owner = guest.host
     peer = own_disks.peer_of(s, disk, owner)
     s.cluster.prefer(peer)
     after = s.cluster.last_event()
-    checksum = write_unreported(s, guest, owner, disk["uid"], [owner])
+    checksum = fault(s, guest, owner, disk["uid"], [owner])
     owner.power_on()
     owner.wait_ready()
     cuts.check_return(s, guest, disk["uid"], 1, checksum)
@@ -60,7 +91,9 @@ def run(s: Scenario) -> None:
     guest = own_disks.create_vm(s, options=("--disk", "64M"))
     disk = own_disks.wait_copies(s, guest, 90)
     second = s.cluster.vm(guest.name)["spec"]["disks"][1]["disk"]
-    reboot_owner(s, guest, disk)
+    for fault in (read_unreported, write_unreported):
+        own_disks.wait(s, second, "the second disk is not in sync", lambda found: found["state"] == "ready")
+        reboot_owner(s, guest, disk, fault)
     for is_peer in (False, True):
         own_disks.wait(s, second, "the second disk is not in sync", lambda found: found["state"] == "ready")
         owner = guest.host

@@ -19,6 +19,7 @@ MEMORY_MIB = 1792  # one host has its disks in memory
 NAME, DEVICE_MIB, PLACE_MIB = "scratched", 640, 40  # PLACE: between the server's records and its heartbeats
 HEAD_MIB = 516  # of a volume, before what the VM sees
 CHUNK = 65536
+SOUND_READS = 12  # more than DRBD logs
 DELAY_MS = 150  # DRBD compares the replicas for longer than droverd takes to attach one
 UNREPORTED_S = 1.5  # droverd is stopped for so long, which its lease outlasts
 SETTINGS = "/sys/bus/pseudo/drivers/scsi_debug"
@@ -37,6 +38,20 @@ thin_dump --metadata-snap --dev-id $id /dev/mapper/drover-pool_tmeta > /run/map 
 dmsetup message drover-pool-tpool 0 release_metadata_snap
 dmsetup table drover-pool_tdata
 cat /run/map
+"""
+# Reads a bad sector, and leaves droverd stopped from before it can report the detach. Without droverd, the read must wait.
+READ_UNREPORTED = f"""
+agent=$(systemctl show -p MainPID --value droverd)
+kill -STOP $agent
+dd if=/dev/mapper/drover-{{uid}} of=/run/read bs=1M skip={{place}} count=1 iflag=direct status=none >/dev/null 2>&1 &
+sleep {UNREPORTED_S}
+if grep -q '^10000: .* ds:UpToDate/UpToDate' /proc/drbd; then
+    : > /run/waited
+    kill -CONT $agent
+    until [ -e /var/lib/drover/disks/minor-10000.failed ]; do :; done  # ends while a child of droverd syncs that file
+    kill -STOP $agent
+fi
+until grep -qE 'ds:(Failed|Diskless)' /proc/drbd; do sleep 0.05; done
 """
 
 
@@ -61,11 +76,8 @@ def read_bad(s: Scenario, guest: Guest, victim: Host, uid: str) -> None:
     victim.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {SETTINGS}/opts")
     victim.run("modprobe sch_netem")
     victim.run(["flock", f"/var/lib/drover/disks/drover-{uid}.lock", "sh", "-ec", f"""
-        agent=$(systemctl show -p MainPID --value droverd)
-        trap "kill -CONT $agent" EXIT
-        kill -STOP $agent
-        dd if=/dev/mapper/drover-{uid} of=/run/read bs=1M skip={PLACE_MIB} count=1 iflag=direct status=none &
-        until grep -qE 'ds:(Failed|Diskless)' /proc/drbd; do sleep 0.05; done
+        trap 'kill -CONT $agent' EXIT
+        {READ_UNREPORTED.format(uid=uid, place=PLACE_MIB)}
         echo 0 > {SETTINGS}/opts  # a real disk puts another sector in its place once it is written
         dd if=/run/was of=/dev/mapper/drover-{uid} bs=1M seek={PLACE_MIB + 1} oflag=direct status=none && : > /run/acknowledged &
         sleep {UNREPORTED_S}
@@ -75,10 +87,29 @@ def read_bad(s: Scenario, guest: Guest, victim: Host, uid: str) -> None:
         grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd
         tc qdisc replace dev drover0 root netem delay {DELAY_MS}ms"""])
     victim.run("until grep -qE 'ds:(Inconsistent|UpToDate)/' /proc/drbd; do sleep 0.2; done; tc qdisc del dev drover0 root", timeout=60)
+    s.check_safety(victim.run("test -e /run/waited", check=False).status == 0, "the replica was detached before its evidence was stored")
     s.check_safety(victim.run("test -e /run/early", check=False).status != 0, "a write was acknowledged before droverd reported the error")
     s.check_safety(victim.run("cmp /run/read /run/was", check=False).status == 0, "the guest reads something else")
     kept = f"dd if=/dev/mapper/drover-{uid} bs=1M skip={PLACE_MIB + 1} count=1 iflag=direct status=none | cmp - /run/was"
     s.check_safety(victim.run(kept, check=False, timeout=60).status == 0, "a write is lost that was made while the replica was detached")
+
+
+def read_bad_without_agent(s: Scenario, victim: Host, uid: str) -> None:
+    """Sound reads queue behind the bad one, and a command of DRBD holds its lock until they end. Then droverd starts."""
+    place, read = PLACE_MIB + 1, f"dd if=/dev/mapper/drover-{uid} bs=4k count=1 iflag=direct status=none"
+    sector = find_sector(victim, uid, place)
+    victim.run(f"""set -e; dmesg --clear; systemctl stop droverd
+        echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {SETTINGS}/opts
+        {read} skip={place * 256} of=/run/read.0 &
+        until dmesg | grep -q 'Failing path'; do sleep 0.05; done
+        echo 0 > {SETTINGS}/opts
+        for n in $(seq {SOUND_READS}); do {read} skip=$(({PLACE_MIB * 256} + n)) of=/run/read.$n & done
+        drbdsetup disk-options 10000 --c-max-rate=50M &
+        sleep 0.5; systemctl start droverd; wait""", timeout=60)
+    found = victim.run(f"cat $(seq -f /run/read.%g 0 {SOUND_READS}) | cmp -n {4096 * (SOUND_READS + 1)} - /run/was", check=False)
+    s.check_safety(found.status == 0, f"the guest reads something else: {found.out}{found.err}")
+    s.check(f"suspected IO error sector {place * 2048}\n" in victim.run("dmesg").out, "the repair does not learn the bad offset")
+    victim.run("until grep -q ds:UpToDate/UpToDate /proc/drbd && [ ! -e /var/lib/drover/disks/minor-10000.failed ]; do sleep 0.5; done", timeout=120)
 
 
 def wait_event(s: Scenario, after: int) -> str:
@@ -127,6 +158,9 @@ def run(s: Scenario) -> None:
         s.check(time.monotonic() < began + 90 * settings.slack(), "the copy is not mended")
         time.sleep(1)
     s.figure("mended_s", time.monotonic() - began)
+    victim.run("while [ -e /var/lib/drover/disks/minor-10000.failed ]; do sleep 0.5; done", timeout=30)
+    read_bad_without_agent(s, victim, found["uid"])
+    own_disks.wait_copies(s, guest, 90)
     s.check(guest.writer.wait_count(20, 60), "the VM takes no records")
     s.check(guest.writer.connections == 1, "the VM's writer had to connect again")
     vm = s.cluster.vm(guest.name)

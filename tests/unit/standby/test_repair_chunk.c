@@ -134,7 +134,7 @@ static void test_what_replaces_a_sector(void **state)
 static void test_debugfs_names_the_requests_that_wait(void **state)
 {
     uint64_t offsets[REPAIR_SEARCH_MAX];
-    assert_int_equal(repair_search_parse_waiting(
+    assert_int_equal(drbd_debug_parse_waiting(
                          "epoch\tsector\tsize\trw\tstart\n0x3\t81920\t8\tR\t12004\t-\t12004\n"
                          "minor\tvnr\trw\tage\t#in-flight\n10000\t0\tW\t7\t1\n"
                          "minor\tvnr\tsector\tsize\trw\tage\n10000\t0\t34359738360\t8\tW\t9\n10000\t0\t-\t-\tF\t3\n",

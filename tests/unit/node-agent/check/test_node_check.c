@@ -291,6 +291,18 @@ static void drbd_9_is_weak(void **state)
     assert_found(*state, "good", "all modules");
 }
 
+static void a_replica_without_a_read_gate_is_weak(void **state)
+{
+    drbd_9_is_weak(state);
+    put("/dev/mapper/drover-0123456789abcdef-data", "");
+    put("/dev/mapper/drover-0123456789abcdef-gateraid", "");
+    check_modules(*state);
+    assert_found(*state, "weak", "drover node reboot");
+    put("/dev/mapper/drover-0123456789abcdef-gate", "");
+    check_modules(*state);
+    assert_found(*state, "good", "all modules");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,6 +314,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_unusable_watchdog_is_passed_over, setup, teardown),
         cmocka_unit_test_setup_teardown(missing_drivers_and_firmware_are_listed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_bmc_that_nothing_drives_is_seen, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_replica_without_a_read_gate_is_weak, setup, teardown),
         cmocka_unit_test_setup_teardown(slow_links_are_weak, setup, teardown),
         cmocka_unit_test_setup_teardown(flushes_leave_nothing_behind, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pool_without_power_loss_protection_is_weak, setup, teardown),

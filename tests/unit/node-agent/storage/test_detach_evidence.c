@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/support/unit.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -44,6 +46,11 @@ static void test_only_the_note_of_an_error_outlasts_a_boot(void **state)
     put("minor-10003.failed", "");
     assert_int_equal(find_with(DEVICE("UpToDate/UpToDate")), REPLICA_DETACH_IN_USE);
     assert_int_equal(find_with(""), REPLICA_DETACH_IN_USE);
+    int gate = open("minor-10003.failed", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(gate, LOCK_SH), 0);
+    detach_evidence_clear(".", 3);
+    assert_int_equal(find_with(""), REPLICA_DETACH_IN_USE);
+    assert_int_equal(close(gate), 0);
     detach_evidence_clear(".", 3);
     assert_int_equal(find_with(""), REPLICA_DETACH_NONE);
 
