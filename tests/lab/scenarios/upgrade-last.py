@@ -135,10 +135,32 @@ def check_container(u: Upgrade) -> None:
     check_notes(u, u.host, CONTAINER, "snapshot")
 
 
+def lacks_read_gate(host: Host) -> bool:
+    return "no read gate" in host.run("drover node check", timeout=300, check=False).out
+
+
+def reboot_host(u: Upgrade) -> None:
+    """The last step of the upgrade gives the old replicas their read gates."""
+    s, host = u.s, u.two.first[1]
+    uid, _ = u.replicas(u.two.office, u.guest.name)
+    checksum, resets = u.checksum(host, uid, 0), host.resets
+    s.check(lacks_read_gate(host), "node check does not ask for the reboot")
+    s.check_no_resets()
+    u.rebooted.append(host)
+    u.command(u.host, "node", "reboot", host.name)
+    servers.wait_off(s, host, resets)
+    host.wait_ready()
+    u.two.office.wait_nodes_up(60 + 4 * s.lease_s)
+    host.run(f"until [ -e /dev/mapper/drover-{uid}-data ]; do sleep 1; done", timeout=180)
+    u.replicas(u.two.office, u.guest.name)
+    s.check(not lacks_read_gate(host), "a replica has no read gate after the reboot")
+    s.check_safety(u.checksum(host, uid, 0) == checksum, "the replica has changed")
+
+
 def run(s: scenario.Scenario) -> None:
     servers.at_once(lambda host: host.run(f"dpkg --purge {NEW_DEPENDENCY}", timeout=180), s.lab.hosts)
     cryptsetup.bring(s.lab.hosts[-1])  # stock hosts lack the recommended packages
     Upgrade(s, (newer.download(NEW_DEPENDENCY),)).run(
         add_guests, create_with_ansible, upgrade.store_with_old_release, store_container, upgrade.read_with_old_cli,
         upgrade_dr_site, upgrade_primary_site, use_old_ansible, check_second_vm, upgrade.use_old_cli, store_with_new_release,
-        upgrade.check_guest, check_container, upgrade.check_backups, upgrade.check_snapshot)
+        upgrade.check_guest, check_container, upgrade.check_backups, upgrade.check_snapshot, reboot_host)

@@ -58,6 +58,7 @@ class Upgrade:
         self.s, self.two, self.dependencies, self.dr_options = s, sites.Sites(s), dependencies, dr_options
         self.host = self.two.first[0]
         self.moments: dict[str, Moment] = {}
+        self.rebooted: list[Host] = []
         servers.add_storage(s, s.lab.hosts)
         for site in (self.two.office, self.two.cellar):
             site.poll_s = 2.0
@@ -75,7 +76,7 @@ class Upgrade:
         for step in steps:
             self.s.say(step.__name__)
             step(self)
-        self.s.check_no_resets()
+        self.s.check_no_resets(but=self.rebooted)
         self.two.end()
 
     def watch(self, guest: Guest) -> Guest:
