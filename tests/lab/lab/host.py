@@ -305,6 +305,10 @@ class Host:
             raise LabError(f"{self.name}: exit {job.status} of '{job.command}': {err.strip() or out.strip()[-600:]}")
         return Result(job.status, out, err)
 
+    def suspend_droverd(self) -> None:
+        """Until `pkill -CONT -x droverd`. The watchdog daemon has the same name, and must go on, or the host resets."""
+        self.run("kill -STOP $(pgrep -ax droverd | awk '!/--keeper/ {print $1}')")
+
     def connect(self, path: str) -> agent.Job:
         """To a UNIX socket in it, without a process there: each costs an emulated host a tenth of a second or more."""
         current = self._agent

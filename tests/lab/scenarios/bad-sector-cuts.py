@@ -48,7 +48,7 @@ def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: lis
     checksum = owner.run("head -c 1M /dev/urandom | tee /run/new | md5sum").out
     victim.run(SPOIL.format(name=f"drover-{uid}-data", at=at, after=at + 8))
     for host in s.lab.hosts:
-        host.run("pkill -STOP -x droverd")
+        host.suspend_droverd()
     owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
     victim.run("grep -qE 'ds:(Failed|Diskless)/UpToDate' /proc/drbd && sleep 1")
     for host in cut:

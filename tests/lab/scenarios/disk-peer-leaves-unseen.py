@@ -27,7 +27,7 @@ def run(s: Scenario) -> None:
         s.cluster.prefer(peer)
         if not droverd_runs:
             peer.run("systemctl stop droverd")
-        owner.run("pkill -STOP -x droverd")
+        owner.suspend_droverd()
         peer.run(command)
         s.check(guest.writer.wait_count(3, 10), "the VM takes no records without its peer")
         owner.power_cut()
