@@ -247,6 +247,13 @@ int device_map_swap(const char *name, const struct device_map_table *table)
     return error != 0 ? error : resume(name);
 }
 
+int device_map_drop_loaded(const char *name)
+{
+    struct request request;
+    fill(&request, name);
+    return ask(DM_TABLE_CLEAR, &request);
+}
+
 int device_map_suspend(const char *name)
 {
     struct request request;

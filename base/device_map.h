@@ -38,6 +38,8 @@ int device_map_create(const char *name, const char *uuid, const struct device_ma
 int device_map_change(const char *name, const struct device_map_table *table, bool drain);
 /* The same with `drain`, in one call to the kernel, so that a killed process leaves nothing suspended. A signal makes it fail. */
 int device_map_swap(const char *name, const struct device_map_table *table);
+/* Drops the table that an interrupted change has loaded, and releases its devices. */
+int device_map_drop_loaded(const char *name);
 /* Requests that are under way end before; later ones wait. A signal ends the wait for
  * them (-EINTR), and then nothing has changed. */
 int device_map_suspend(const char *name);

@@ -27,6 +27,7 @@ storage_libstorage_a_SOURCES = \
 	storage/disk/snapshot_order.h \
 	storage/disk/tracked_snapshot.c storage/disk/tracked_snapshot.h \
 	storage/disk/error_trap.c storage/disk/error_trap.h \
+	storage/disk/flush_relay.c storage/disk/flush_relay.h \
 	storage/disk/read_gate.c storage/disk/read_gate.h \
 	storage/disk/volume_head.c storage/disk/volume_head.h \
 	storage/drbd/discard_limit.c storage/drbd/discard_limit.h \
@@ -35,6 +36,7 @@ storage_libstorage_a_SOURCES = \
 	storage/drbd/drbd_metadata.c storage/drbd/drbd_metadata.h \
 	storage/drbd/drbd_peer.c storage/drbd/drbd_peer.h \
 	storage/io_stall.c storage/io_stall.h \
+	storage/loop_device.c storage/loop_device.h \
 	storage/lvm/disk_pool.c storage/lvm/disk_pool.h \
 	storage/lvm/lvm.c storage/lvm/lvm.h \
 	storage/lvm/lvm_volume.c storage/lvm/lvm_volume.h \

@@ -36,7 +36,7 @@
 #define FILE_PATH    "/disk"
 #define SECTOR       512u
 #define NAME_SIZE    64u
-#define LOOP_TRIES   16u
+#define LOOP_TRIES   1000u
 #define THREADS_IDLE 8u
 #define FILLERS      4u /* together they have up to 16 MiB in flight */
 #define TURNS        2u /* disks of a host that are filled at once, beside what their guests ask for */

@@ -179,11 +179,11 @@ void check_modules(struct check *check)
     } else if (!check->config.no_disks && has_other_drbd(check)) {
         check_add(check, "kernel", CHECK_WEAK,
                   "cluster disks need DRBD 8.4 from Debian's kernel: run `apt remove drbd-dkms`, and reboot");
-    } else if (!check->config.no_disks &&
-               !(has_module(check, "dm_raid") && has_module(check, "raid1") && has_module(check, "dm_delay"))) {
+    } else if (!check->config.no_disks && !(has_module(check, "dm_raid") && has_module(check, "raid1") &&
+                                            has_module(check, "dm_delay") && has_module(check, "loop"))) {
         check_add(check, "kernel", CHECK_WEAK,
-                  "missing modules dm_raid, raid1 or dm_delay, so a crash just after a drive error can lose writes, "
-                  "and VMs wait for their last host after a power failure: use Debian's kernel");
+                  "missing modules dm_raid, raid1, dm_delay or loop, so a crash just after a drive error can lose "
+                  "writes, and VMs wait for their last host after a power failure: use Debian's kernel");
     } else if (count_layers(check, "-gate") < count_layers(check, "-data")) {
         check_add(check, "kernel", CHECK_WEAK,
                   "a replica has no read gate, so a crash just after a read error can lose a write: "

@@ -45,12 +45,11 @@ enum disk_order_kind {
 
 #define DISK_TRAP_LEVEL 4u /* the cluster level from which there are traps */
 
-/* The kinds of request whose errors DRBD does not see, whatever their status (storage/disk/error_trap.h). */
+/* The kinds of request that wait after an error, whatever its status (storage/disk/error_trap.h). */
 enum disk_trap {
-    DISK_TRAP_WRITES = 1,  /* they wait */
-    DISK_TRAP_READS = 2,   /* they wait */
-    DISK_TRAP_FLUSHES = 4, /* they succeed, so only while no data depends on a flush */
-    DISK_TRAP_ALL = DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES,
+    DISK_TRAP_WRITES = 1, /* and flushes */
+    DISK_TRAP_READS = 2,
+    DISK_TRAP_ALL = DISK_TRAP_WRITES | DISK_TRAP_READS,
 };
 
 struct disk_order {

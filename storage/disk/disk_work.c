@@ -6,7 +6,7 @@
  *   /dev/drbdMINOR      both copies
  *   drover-UID-data     the rest of the volume; its reads go through two more layers (read_gate.h)
  *   drover-UID-meta     its beginning: DRBD's metadata, so that what the guest writes never looks like data of this host's
- *   drover-UID-low      turns errors into waiting, with the two layers below it (error_trap.h)
+ *   drover-UID-low      turns errors into waiting, with the layers below it (error_trap.h)
  *   drover/drover-UID   thin volume
  */
 #include "storage/disk/disk_work.h"
@@ -35,6 +35,7 @@
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_snapshot.h"
 #include "storage/disk/error_trap.h"
+#include "storage/disk/flush_relay.h"
 #include "storage/disk/read_gate.h"
 #include "storage/disk/volume_head.h"
 #include "storage/drbd/discard_limit.h"
@@ -375,8 +376,8 @@ static int put_traps(const struct disk_work *work, const char *uid, uint32_t lin
 {
     struct device_map_info volume;
     struct drbd_state state;
-    if ((traps & DISK_TRAP_FLUSHES) != 0 && (disk_work_read_state(linked_minor, &state) != 0 || state.link == DRBD_LINK_ALONE ||
-                                             state.disk <= DRBD_DISK_INCONSISTENT)) {
+    if (traps == DISK_TRAP_ALL && (disk_work_read_state(linked_minor, &state) != 0 || state.link == DRBD_LINK_ALONE ||
+                                   state.disk <= DRBD_DISK_INCONSISTENT)) {
         return -EBUSY; /* DRBD has moved on since droverd chose them */
     }
     int note_error = linked_minor != 0 && traps != DISK_TRAP_ALL ? error_trap_note(work->folder, linked_minor, false) : 0;
@@ -931,7 +932,7 @@ static int disconnect(struct step *step)
         return error;
     }
     if (!step->order->expendable && !is_live(step) && error_trap_exists(step->order->uid)) {
-        /* DRBD waits for a verification's read, and its bitmap depends on flushes from now on. droverd repeats it. */
+        /* DRBD waits for a verification's read. droverd repeats it. */
         (void)set_traps(step->work, step->order->uid, 0, DISK_TRAP_WRITES, QUIET_TRY_MS);
     }
     error = end_link(step, &device, step->order->expendable); /* a copy that counts may be needed for a VM at once */
@@ -989,7 +990,7 @@ static int promote(struct step *step)
             }
         }
         if (step->order->alone && error_trap_exists(step->order->uid)) {
-            error = set_traps(step->work, step->order->uid, 0, 0, TOOL_MS); /* its bitmap depends on flushes */
+            error = set_traps(step->work, step->order->uid, 0, 0, TOOL_MS); /* as in attach() */
         }
         error = error != 0 ? error : become_primary(step, step->order->alone, force);
         if (error != 0) {
@@ -1140,7 +1141,8 @@ static int detach(struct step *step)
             return fail(step, error, name_format("cannot remove the device %s", layers[i]).text);
         }
     }
-    return 0;
+    error = flush_relay_remove(step->order->uid);
+    return error != 0 ? fail(step, error, "cannot remove its loop device") : 0;
 }
 
 /* The layers take over the volume's new size; requests wait meanwhile. */

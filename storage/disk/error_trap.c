@@ -4,14 +4,18 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/major.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/file.h"
 #include "storage/disk/disk_order.h"
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_task.h"
+#include "storage/disk/flush_relay.h"
 #include "storage/name.h"
 
 #define SECTOR   512u
@@ -104,9 +108,26 @@ static int change_path(const char *folder, const char *disk_uid, const struct de
     return error;
 }
 
+/* The route's loop device, or a new one, which `ret_fd` then holds. */
+static int get_relay(const char *disk_uid, const struct device_map_info *volume, struct device_map_info *ret_loop,
+                     int *ret_fd)
+{
+    char text[ERROR_TRAP_TABLE_SIZE];
+    const struct storage_name route = name_of_layer(disk_uid, "-route"), major = name_format(" %d:", LOOP_MAJOR);
+    const char *at = device_map_parameters(route.text, text, sizeof(text)) == 0 ? strstr(text, major.text) : NULL;
+    if (at != NULL) {
+        *ret_loop = (struct device_map_info){.major = LOOP_MAJOR,
+                                             .minor = (unsigned)strtoul(at + strlen(major.text), NULL, 10)};
+        return 0;
+    }
+    (void)device_map_drop_loaded(route.text); /* of an interrupted change; it would hold an earlier loop device */
+    *ret_fd = flush_relay_open(disk_uid, volume, ret_loop);
+    return *ret_fd < 0 ? *ret_fd : 0;
+}
+
 int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps)
 {
-    struct device_map_info low, raid, route;
+    struct device_map_info low, raid, route, relay;
     int error = device_map_info(name_of_layer(disk_uid, "-low").text, &low);
     if (error != 0 || !low.active || (traps == 0 && !error_trap_exists(disk_uid))) {
         return error == -ENXIO ? 0 : error;
@@ -117,11 +138,14 @@ int error_trap_set(const char *folder, const char *disk_uid, const struct device
     }
     const struct device_map_info *reads = (traps & DISK_TRAP_READS) != 0 ? &raid : volume;
     const struct device_map_info *writes = (traps & DISK_TRAP_WRITES) != 0 ? &raid : volume;
-    const struct device_map_info *flushes = (traps & DISK_TRAP_FLUSHES) != 0 ? &raid : volume;
+    CLEANUP(cleanup_fd) int loop = -1;
+    int relay_error = (traps & DISK_TRAP_WRITES) != 0 ? get_relay(disk_uid, volume, &relay, &loop) : 0;
+    const struct device_map_info *flushes = (traps & DISK_TRAP_WRITES) != 0 && relay_error == 0 ? &relay : volume;
     const struct storage_name parameters = name_format("%u:%u 0 0 %u:%u 0 0 %u:%u 0 0", reads->major, reads->minor,
                                                        writes->major, writes->minor, flushes->major, flushes->minor);
     error = put_route(disk_uid, parameters.text, &raid, &route);
-    return error != 0 || is_path(disk_uid, &route) ? error : change_path(folder, disk_uid, &route);
+    error = error != 0 || is_path(disk_uid, &route) ? error : change_path(folder, disk_uid, &route);
+    return error != 0 ? error : relay_error;
 }
 
 int error_trap_note(const char *folder, uint32_t minor, bool complete)

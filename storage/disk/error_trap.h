@@ -4,10 +4,11 @@
  * anything has recorded that. Blocking.
  *
  *   drover-UID-low     dm-multipath queues a failed request, but passes medium, target and space errors on
- *   drover-UID-route   dm-delay, without a delay: sends reads, writes and flushes each to the next layer or to the volume
- *   drover-UID-raid    a RAID 1 with one member, which reports every error as a plain I/O error
+ *   drover-UID-route   dm-delay, without a delay: sends each kind of request to the volume, or traps it: reads and
+ *                      writes go to the next layer, and flushes to flush_relay.h
+ *   drover-UID-raid    a RAID 1 with one member, which reports every failed read or write as a plain I/O error
  *
- * The last two exist once the replica has been connected at cluster level 4: an older droverd could not remove them.
+ * Those below the first exist once the replica has been connected at cluster level 4: an older droverd could not remove them.
  */
 #ifndef DROVER_STORAGE_DISK_ERROR_TRAP_H
 #define DROVER_STORAGE_DISK_ERROR_TRAP_H
@@ -32,7 +33,7 @@ bool error_trap_path_has_failed(const char *name);
 int error_trap_put_raid(const char *disk_uid, const char *suffix, const struct device_map_info *below,
                         struct device_map_info *ret_raid);
 bool error_trap_exists(const char *disk_uid);
-/* `traps`: a set of enum disk_trap. With disk_pause_lock_low(). After an error, the earlier set is in force. */
+/* `traps`: a set of enum disk_trap. With disk_pause_lock_low(). After an error, the earlier set is in force, or flushes are untrapped. */
 int error_trap_set(const char *folder, const char *disk_uid, const struct device_map_info *volume, unsigned traps);
 /* Creates or removes DISK_TRAP_NOTE_ENDING, durably. */
 int error_trap_note(const char *folder, uint32_t minor, bool complete);

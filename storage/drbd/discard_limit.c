@@ -2,23 +2,19 @@
 #include "storage/drbd/discard_limit.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/loop.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "storage/loop_device.h"
 #include "storage/name.h"
 
 #define DISCARD_MOST "1073741824"
-#define LOOP_TRIES   20u /* others take free loop devices, too */
 
 static struct storage_name setting_path(const struct device_map_info *device, const char *name)
 {
@@ -29,6 +25,11 @@ static uint64_t read_setting(const struct device_map_info *device, const char *n
 {
     char text[32] = "";
     return file_read_text(setting_path(device, name).text, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+}
+
+bool discard_limit_allows_any(const struct device_map_info *device)
+{
+    return read_setting(device, "discard_max_bytes") > 0;
 }
 
 bool discard_limit_is_lacking(const struct device_map_info *below)
@@ -44,42 +45,16 @@ void discard_limit_set(const struct device_map_info *device)
     (void)file_write_text(setting_path(device, "discard_max_bytes").text, DISCARD_MOST); /* else it takes more space */
 }
 
-/* Its descriptor, or -errno. */
-static int open_loop(int file)
-{
-    char path[32];
-    const struct loop_config config = {.fd = (uint32_t)file, .info.lo_flags = LO_FLAGS_AUTOCLEAR};
-    CLEANUP(cleanup_fd) int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
-    int number = control < 0 ? -1 : ioctl(control, LOOP_CTL_GET_FREE);
-    if (number < 0) {
-        return -errno;
-    }
-    (void)snprintf(path, sizeof(path), "/dev/loop%d", number);
-    int device = open(path, O_RDWR | O_CLOEXEC);
-    if (device < 0 || ioctl(device, LOOP_CONFIGURE, &config) != 0) {
-        int error = -errno;
-        cleanup_fd(&device);
-        return error;
-    }
-    return device;
-}
-
 int discard_lender_open(uint64_t bytes, struct discard_lender *ret_lender)
 {
-    struct stat status;
+    struct device_map_info loop = {0};
     int file = memfd_create("drover-discard-limit", MFD_CLOEXEC);
-    int device = file < 0 || ftruncate(file, (off_t)bytes) != 0 ? -errno : -EBUSY;
-    for (unsigned i = 0; i < LOOP_TRIES && device == -EBUSY; i++) {
-        device = open_loop(file);
-    }
-    if (device < 0 || fstat(device, &status) != 0) {
-        int error = device < 0 ? device : -errno;
-        cleanup_fd(&device);
+    int device = file < 0 || ftruncate(file, (off_t)bytes) != 0 ? -errno : loop_device_open(file, 0, &loop);
+    if (device < 0) {
         cleanup_fd(&file);
-        return error;
+        return device;
     }
-    *ret_lender = (struct discard_lender){
-        .device = device, .file = file, .major = major(status.st_rdev), .minor = minor(status.st_rdev)};
+    *ret_lender = (struct discard_lender){.device = device, .file = file, .major = loop.major, .minor = loop.minor};
     return 0;
 }
 

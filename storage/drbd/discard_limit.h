@@ -20,6 +20,7 @@ struct discard_lender {
     unsigned major, minor;
 };
 
+bool discard_limit_allows_any(const struct device_map_info *device);
 /* Whether devices above this one need a lender. */
 bool discard_limit_is_lacking(const struct device_map_info *below);
 int discard_lender_open(uint64_t bytes, struct discard_lender *ret_lender);

@@ -395,8 +395,8 @@ void apply_disk_vm_follow_closed(struct apply_step *step)
     }
 }
 
-/* Opening the disk has flushed all earlier writes on both replicas. */
-bool apply_disk_vm_is_durable(const Drover__DiskRecord *disk, const Drover__VmRecord *vm)
+/* What `writes_durable` becomes when this run ends. Opening the disk has flushed all earlier writes on both replicas. */
+static bool is_durable(const Drover__DiskRecord *disk, const Drover__VmRecord *vm)
 {
     bool opened = vm->started_epoch == vm->epoch && spec_has(vm->spec, disk->disk_id);
     for (size_t i = 0; i < vm->spec->n_disks; i++) {
@@ -430,7 +430,7 @@ static int follow_owner(struct apply_step *step, const Drover__VmRecord *before,
             apply_disk_vm_give(step, disk, now->owner_host_id);
         }
         if (disk != NULL && ended) {
-            disk->writes_durable = apply_disk_vm_is_durable(disk, before);
+            disk->writes_durable = is_durable(disk, before);
         }
         if (disk != NULL) {
             (void)leave_given_up(step, disk, disk->task != NULL ? disk->task->host_id : now->owner_host_id);

@@ -36,7 +36,5 @@ void apply_disk_vm_give(struct apply_step *step, Drover__DiskRecord *disk, uint6
 /* That copy lacks writes from now on. `why` has a host's reason, or a cause of EVENT_REPLICA_BEHIND. */
 void apply_disk_vm_left_behind(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                                const struct event_arguments *why);
-/* What `writes_durable` becomes when this run of the disk's VM ends. */
-bool apply_disk_vm_is_durable(const Drover__DiskRecord *disk, const Drover__VmRecord *vm);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/trap_plan.h"
 
-#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/disk_plan.h"
@@ -26,17 +25,6 @@ static bool may_serve_writer(const Drover__DiskRecord *disk, const Drover__VmRec
     return writer_id != 0 || !seen->failing || seen->link != DISK_LINK_CONNECTED;
 }
 
-/* DRBD flushes before it writes its metadata. That protects only writes without FUA: a resync's, its bitmap's and an older VM's. */
-static bool needs_no_flush(const Drover__DiskRecord *disk, const Drover__VmRecord *vm, const struct disk_seen *seen,
-                           uint64_t host_id)
-{
-    bool durable = disk->writes_durable || (vm != NULL && vm->owner_host_id != 0 && apply_disk_vm_is_durable(disk, vm));
-    /* A replica that waits for its peer gets no writes. It stays trapped, so that it can take over if its host fails too. */
-    bool no_bitmap = seen->link == DISK_LINK_CONNECTED ? seen->other != DISK_DATA_UNKNOWN
-                                                       : !seen->leads && replica_detach_is_unrecorded(disk, host_id);
-    return durable && no_bitmap && seen->own == DISK_DATA_WHOLE;
-}
-
 unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                         const struct disk_seen *seen, uint64_t host_id)
 {
@@ -45,7 +33,5 @@ unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRe
     }
     long at = record_vm_position(record, disk->vm_id);
     const Drover__VmRecord *vm = at >= 0 ? record->vms[at] : NULL;
-    unsigned reads = may_serve_writer(disk, vm, seen, host_id) ? DISK_TRAP_READS : 0;
-    unsigned flushes = needs_no_flush(disk, vm, seen, host_id) ? DISK_TRAP_FLUSHES : 0;
-    return DISK_TRAP_WRITES | reads | flushes;
+    return may_serve_writer(disk, vm, seen, host_id) ? DISK_TRAP_ALL : DISK_TRAP_WRITES;
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A drive reports hardware errors while no droverd can react: for the peer's reads in a verification, and for writes on either host.
+"""A drive reports hardware errors while no droverd can react: for the peer's reads in a verification, for writes on either host, and for flushes.
 
 No write is acknowledged until the log has that replica as out of date, so a crash at any moment loses nothing. That also holds
 after an interrupted resync. A bad sector of an idle disk is still repaired, and a read that waits does not prevent a failover."""
@@ -21,22 +21,22 @@ COVERS = ("storage/disk", "storage/drbd", "node-agent/storage", "node-agent/deci
 FRESH = SPOILS = LONG = True
 MEMORY_MIB = bad_drive.MEMORY_MIB
 PLACE, UNREPORTED_S = 40, 3
-WRITE = "0x2a"  # the SCSI command
+COMMANDS = {"writes": "0x2a", "flushes": "0x35"}  # of SCSI
 RULES = "$(ls -d /sys/kernel/debug/scsi_debug/[0-9]*)/error"
 
 
 @contextlib.contextmanager
-def rejecting(host: Host) -> Iterator[None]:
+def rejecting(host: Host, command: str) -> Iterator[None]:
     host.run("date +%s > /run/began; mountpoint -q /sys/kernel/debug || mount -t debugfs none /sys/kernel/debug")
-    host.run(f"echo 2 -1000000 {WRITE} 0 0 0x2 0x4 0x44 0 > {RULES}")  # sense: hardware error, internal target failure
+    host.run(f"echo 2 -1000000 {command} 0 0 0x2 0x4 0x44 0 > {RULES}")  # sense: hardware error, internal target failure
     yield
-    host.run(f"echo - 2 {WRITE} > {RULES}")
+    host.run(f"echo - 2 {command} > {RULES}")
 
 
 @contextlib.contextmanager
 def unreported(drive: bad_drive.BadDrive) -> Iterator[None]:
     for host in (drive.host, drive.peer):
-        host.run("pkill -STOP -x droverd")
+        host.suspend_droverd()
     try:
         yield
     finally:
@@ -44,39 +44,49 @@ def unreported(drive: bad_drive.BadDrive) -> Iterator[None]:
             host.run("pkill -CONT -x droverd")
 
 
-def start_write(drive: bad_drive.BadDrive, place: int) -> None:
-    drive.host.run(f"rm -f /run/done; yes {place} | head -c 4096 > /run/block; (dd if=/run/block of={drive.device} bs=4k seek={place * 256} "
-                   "oflag=direct,dsync && touch /run/done) >/dev/null 2>&1 &")
+def start_write(drive: bad_drive.BadDrive, owner: Host, place: int) -> None:
+    owner.run(f"rm -f /run/done; yes {place} | head -c 4096 > /run/block; (dd if=/run/block of={drive.device} bs=4k seek={place * 256} "
+              "oflag=direct,dsync && touch /run/done) >/dev/null 2>&1 &")
 
 
-def check_attached(drive: bad_drive.BadDrive) -> None:
-    state = drive.host.run("cat /proc/drbd").out
+def check_attached(drive: bad_drive.BadDrive, owner: Host) -> None:
+    state = owner.run("cat /proc/drbd").out
     drive.s.check_safety("ds:UpToDate/UpToDate" in state, f"a replica was detached before the log knew: {state}")
 
 
 def wait_in_sync(drive: bad_drive.BadDrive) -> None:
     drive.wait_states({drive.host: "current", drive.peer: "current"})
-    for host in (drive.host, drive.peer):  # until flushes take the same path as writes
-        host.run(f"until dmsetup table {drive.device}-route | awk '{{exit $7 != $10}}'; do sleep 0.3; done", timeout=60)
+    owner = drive.s.cluster.vm(drive.guest.name)["host"]
+    for host in (drive.host, drive.peer):
+        if host.name != owner:  # until its reads take the same path as writes
+            host.run(f"until dmsetup table {drive.device}-route | awk '{{exit $4 != $7}}'; do sleep 0.3; done", timeout=60)
 
 
-def reject_write(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
-    s = drive.s
-    s.say(f"the drive of {victim.name} rejects writes")
+def reject(drive: bad_drive.BadDrive, victim: Host, kind: str, place: int) -> None:
+    s, owner = drive.s, drive.guest.host
+    s.say(f"the drive of {victim.name} rejects {kind}")
     with contextlib.ExitStack() as errors:
         with unreported(drive):
-            errors.enter_context(rejecting(victim))
-            start_write(drive, place)
+            errors.enter_context(rejecting(victim, COMMANDS[kind]))
+            start_write(drive, owner, place)
             time.sleep(UNREPORTED_S)
-            s.check_safety(drive.host.run("test -e /run/done", check=False).status != 0, "a write was acknowledged by one replica")
-            check_attached(drive)
+            s.check_safety(owner.run("test -e /run/done", check=False).status != 0, "a write was acknowledged by one replica")
+            check_attached(drive, owner)
         began = time.monotonic()
-        drive.host.run("until [ -e /run/done ]; do sleep 0.1; done", timeout=60)
-        s.figure("peer_write_s" if victim is drive.peer else "own_write_s", time.monotonic() - began)
+        owner.run("until [ -e /run/done ]; do sleep 0.1; done", timeout=60)
+        s.figure("flush_s" if kind == "flushes" else "own_write_s" if victim is owner else "peer_write_s", time.monotonic() - began)
         s.check_safety(victim.name not in replica_moves.in_sync(own_disks.disk(s, drive.guest)), "the log has the stale replica as in sync")
-        if victim is drive.peer:
+        if victim is not owner:
             victim.run("until journalctl -u droverd --since @$(cat /run/began) | grep -q command=attach; do sleep 0.5; done; sleep 2", timeout=30)
             victim.run("while ps -C drbdmeta -o stat= | grep -q D; do sleep 0.2; done", timeout=10)  # an attach must fail, and not hang
+
+
+def leave_drive(drive: bad_drive.BadDrive, owner: Host, other: Host, kind: str, place: int) -> None:
+    reject(drive, owner, kind, place)
+    drive.s.cluster.wait_vm(drive.guest.name, lambda vm: vm["host"] == other.name, 120)
+    drive.check_replica_has(other, place)
+    wait_in_sync(drive)
+    drive.check_replica_has(owner, place)
 
 
 def interrupt_resync(drive: bad_drive.BadDrive) -> None:
@@ -128,7 +138,7 @@ def fail_over_beside_read(drive: bad_drive.BadDrive, place: int) -> None:
     s, owner = drive.s, drive.guest.host
     other = drive.peer if owner is drive.host else drive.host
     wait_in_sync(drive)
-    other.run("pkill -STOP -x droverd")
+    other.suspend_droverd()
     start_verification(drive, owner, other, place)
     began = time.monotonic()
     owner.power_cut()
@@ -141,7 +151,7 @@ def fail_over_beside_read(drive: bad_drive.BadDrive, place: int) -> None:
 def verify_unreported(drive: bad_drive.BadDrive) -> None:
     with unreported(drive):
         start_verification(drive, drive.host, drive.peer, PLACE)
-        check_attached(drive)
+        check_attached(drive, drive.host)
     drive.wait("the peer is out of date", lambda _: bool(drive.events("disk.behind")))
     wait_repaired(drive, drive.peer, PLACE)
 
@@ -150,21 +160,18 @@ def run(s: Scenario) -> None:
     drive = bad_drive.BadDrive(s, on_peer_too=True)
     s.cluster.ask("cluster", "set", "heal-after", "60")
     s.cluster.prefer(drive.third)
-    for place in range(PLACE, PLACE + 4):  # a write to a new chunk would fail in the pool's metadata first
-        drive.write(place, "old" if place in (PLACE + 1, PLACE + 2) else "")
+    for place in range(PLACE, PLACE + 5):  # a write to a new chunk would fail in the pool's metadata first
+        drive.write(place, "old" if place in (PLACE + 1, PLACE + 2, PLACE + 4) else "")
     wait_in_sync(drive)
     verify_unreported(drive)
 
     interrupt_resync(drive)
-    reject_write(drive, drive.peer, PLACE + 1)
+    reject(drive, drive.peer, "writes", PLACE + 1)
     wait_in_sync(drive)
     drive.check_replica_has(drive.peer, PLACE + 1)
 
-    reject_write(drive, drive.host, PLACE + 2)
-    s.cluster.wait_vm(drive.guest.name, lambda vm: vm["host"] == drive.peer.name, 120)
-    drive.check_replica_has(drive.peer, PLACE + 2)
-    wait_in_sync(drive)
-    drive.check_replica_has(drive.host, PLACE + 2)
+    leave_drive(drive, drive.host, drive.peer, "writes", PLACE + 2)
+    leave_drive(drive, drive.peer, drive.host, "flushes", PLACE + 4)  # DRBD flushes when that place enters this host's activity log
     s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
     replica_moves.check_records(s, drive.guest)
     s.check_no_resets()

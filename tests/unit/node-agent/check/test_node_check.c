@@ -281,6 +281,7 @@ static void drbd_9_is_weak(void **state)
     put("/sys/module/dm_raid/refcnt", "0");
     put("/sys/module/raid1/refcnt", "0");
     put("/sys/module/dm_delay/refcnt", "0");
+    put("/sys/module/loop/refcnt", "0");
     put("/sys/module/xfrm_user/refcnt", "0");
     put("/sys/module/esp4/refcnt", "0");
     put("/proc/drbd", "version: 9.2.12 (api:2/proto:118-122)");

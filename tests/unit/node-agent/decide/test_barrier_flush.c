@@ -82,20 +82,17 @@ static void test_errors_are_trapped_while_a_peer_could_acknowledge(void **state)
 {
     struct fixture f;
     Drover__Migration migration = DROVER__MIGRATION__INIT;
-    assert_int_equal(TRAPS(f.vm.owner_host_id = 2), DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
-    assert_int_equal(TRAPS(f.vm.owner_host_id = 1), DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
-    assert_int_equal(TRAPS(f.vm.owner_host_id = 0), DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 2), DISK_TRAP_ALL);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 1), DISK_TRAP_WRITES);
+    assert_int_equal(TRAPS(f.vm.owner_host_id = 0), DISK_TRAP_ALL);
     assert_true(TRAPS(f.vm.owner_host_id = 1, f.vm.migration = &migration, f.disk.verify_index = 7) & DISK_TRAP_READS);
     assert_true(TRAPS(f.seen.failing = true) & DISK_TRAP_READS);
     assert_true(TRAPS(f.vm.owner_host_id = 0, f.seen.failing = true, f.seen.link = DISK_LINK_WAITS) & DISK_TRAP_READS);
-    assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING),
-                     DISK_TRAP_WRITES | DISK_TRAP_READS | DISK_TRAP_FLUSHES);
+    assert_int_equal(TRAPS(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING), DISK_TRAP_ALL);
     assert_int_equal(TRAPS(f.vm.owner_host_id = 1, f.seen.leads = true, f.seen.link = DISK_LINK_WAITS),
                      DISK_TRAP_WRITES);
     assert_int_equal(TRAPS(f.seen.link = DISK_LINK_WAITS, f.seen.other = DISK_DATA_UNKNOWN), DISK_TRAP_ALL);
-    /* The first run on a disk of an earlier release. */
-    assert_int_equal(TRAPS(f.disk.writes_durable = false, f.vm.epoch = 1, f.spec.vars_disk_id = f.disk.disk_id = 5),
-                     DISK_TRAP_ALL);
+    assert_int_equal(TRAPS(f.disk.writes_durable = false), DISK_TRAP_ALL);
     assert_int_equal(TRAPS(f.seen.link = DISK_LINK_OFF), 0);
     assert_int_equal(TRAPS(f.record.level = 3), 0);
 }
@@ -106,12 +103,8 @@ static void test_errors_pass_where_data_depends_on_them(void **state)
     assert_int_equal(TRAPS(f.seen.own = DISK_DATA_EMPTY), DISK_TRAP_WRITES);
     assert_int_equal(TRAPS(f.other.given_up = true, f.seen.other = DISK_DATA_UNKNOWN), DISK_TRAP_WRITES);
     assert_int_equal(TRAPS(f.other.state = DROVER__COPY_STATE__COPY_STATE_FILLING, f.seen.other = DISK_DATA_EMPTY),
-                     DISK_TRAP_WRITES | DISK_TRAP_FLUSHES);
+                     DISK_TRAP_WRITES);
     assert_false(TRAPS(f.vm.owner_host_id = 0, f.seen.failing = true) & DISK_TRAP_READS);
-    assert_int_equal(TRAPS(f.disk.writes_durable = false), DISK_TRAP_WRITES | DISK_TRAP_READS);
-    assert_false(TRAPS(f.disk.writes_durable = f.vm.discs_optional = false, f.vm.epoch = 1,
-                       f.spec.vars_disk_id = f.disk.disk_id = 5) &
-                 DISK_TRAP_FLUSHES);
     assert_int_equal(TRAPS(f.seen.link = DISK_LINK_WAITS, f.other.state = DROVER__COPY_STATE__COPY_STATE_FILLING),
                      DISK_TRAP_WRITES);
 }
