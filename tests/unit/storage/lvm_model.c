@@ -248,6 +248,12 @@ int device_map_resume(const char *name)
     return device_map_info(name, &info);
 }
 
+int device_map_drop_loaded(const char *name)
+{
+    struct device_map_info info;
+    return device_map_info(name, &info);
+}
+
 int device_map_uuid(const char *name, char *text, size_t size)
 {
     struct device_map_info info;
