@@ -21,6 +21,7 @@
 #include "base/device_map.h"
 #include "base/file.h"
 #include "node-agent/storage/disk_job.h"
+#include "storage/disk/read_gate.h"
 #include "storage/drbd/drbd_control.h"
 #include "storage/drbd/drbd_peer.h"
 #include "storage/storage_text.h"
@@ -55,7 +56,7 @@ struct disk {
     bool pace_unset; /* DRBD may have another one */
     bool skips_flushes; /* wanted; `state` has what DRBD does */
     unsigned traps;     /* wanted */
-    bool traps_known, traps_unset;
+    bool traps_known, traps_unset, sole_known, sole;
     uint64_t trap_again_ms; /* after a failure */
     bool fails_verifying; /* it became `failing` while the peer verified it, most likely by a bad sector */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
@@ -756,6 +757,15 @@ void disk_engine_trap(struct disk_engine *engine, const char *uid, unsigned trap
         disk->traps_unset |= !disk->traps_known || disk->traps != traps;
         disk->traps_known = true;
         disk->traps = traps;
+    }
+}
+
+void disk_engine_mark_sole(struct disk_engine *engine, const char *uid, bool sole)
+{
+    struct disk *disk = find_anywhere(engine, uid);
+    if (disk != NULL && disk->minor != 0 && (!disk->sole_known || disk->sole != sole)) {
+        disk->sole_known = read_gate_mark_sole(disk->minor, sole) == 0;
+        disk->sole = sole;
     }
 }
 

@@ -23,11 +23,13 @@
 #define SECTOR   512u
 #define DRAIN_MS 10000u  /* for the reads in flight, at a resize */
 #define OPEN_US  200000u /* for a kernel thread to fail the queued reads; otherwise they are retried */
+#define LOG_MS   20000u  /* for the log and DRBD to agree about the peer */
 
 #define GATE        "-gate"
 #define RAID        "-gateraid"
 #define UUID_PREFIX "DROVER-GATE-" /* then the UID and DRBD's minor, because DRBD may be too busy to tell that */
 #define UUID_SIZE   129u
+#define SOLE_MARK   "/run/drover-sole-minor-%" PRIu32 /* empty, or the time until which its gate waits */
 
 struct held {
     char uid[DISK_UID_SIZE];
@@ -37,6 +39,7 @@ struct held {
 
 struct release {
     const char *folder;
+    bool deferred;
     size_t count;
     struct held held[DISK_WORK_DISKS];
 };
@@ -130,6 +133,46 @@ static bool needs_note(uint32_t minor)
            (state.peer_disk == DRBD_DISK_UP_TO_DATE || state.peer_disk == DRBD_DISK_UNKNOWN);
 }
 
+int read_gate_mark_sole(uint32_t minor, bool sole)
+{
+    const struct storage_name path = name_format(SOLE_MARK, minor);
+    if (!sole) {
+        return unlink(path.text) == 0 || errno == ENOENT ? 0 : -errno;
+    }
+    CLEANUP(cleanup_fd) int fd = open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    return fd < 0 ? -errno : 0;
+}
+
+/*
+ * Evidence cannot put the log's only in-sync replica out of date, so the gate waits while the other one could acknowledge a write alone.
+ * Once it was complete, it could also do so after a reconnect.
+ */
+static bool waits_for_log(uint32_t minor)
+{
+    struct drbd_state state;
+    uint64_t now_ms = disk_pause_now_ms(), until_ms = now_ms + LOG_MS;
+    CLEANUP(cleanup_fd) int fd = open(name_format(SOLE_MARK, minor).text, O_RDWR | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    bool began = pread(fd, &until_ms, sizeof(until_ms), 0) == sizeof(until_ms);
+    bool at_risk = is_attached(minor, &state) &&
+                   (began && state.peer_disk == DRBD_DISK_UNKNOWN
+                        ? state.link != DRBD_LINK_ALONE
+                        : state.peer_disk == DRBD_DISK_UP_TO_DATE && (state.primary || state.peer_primary));
+    if (at_risk && now_ms < until_ms && pwrite(fd, &until_ms, sizeof(until_ms), 0) == sizeof(until_ms)) {
+        return true;
+    }
+    if (at_risk) {
+        const struct storage_name line = name_format(
+            "<3>drover: drbd%" PRIu32 ": a failed read passes before the log has its peer as in sync\n", minor);
+        (void)file_write_text("/dev/kmsg", line.text); /* nothing depends on it */
+    }
+    int truncated = ftruncate(fd, 0);
+    (void)truncated; /* else the next error does not wait */
+    return false;
+}
+
 /*
  * All queued reads will fail, in any order, and DRBD logs only five of them. The bad one is among the oldest, so these lines
  * lead the repair to it (repair_search_parse()).
@@ -161,9 +204,14 @@ static void open_if_holding(void *owner, const char *name)
         device_map_uuid(name, uuid, sizeof(uuid)) != 0 || strlen(uuid) <= strlen(UUID_PREFIX) + DISK_UID_SIZE) {
         return;
     }
-    struct held *held = &release->held[release->count++];
+    struct held *held = &release->held[release->count];
     (void)snprintf(held->uid, sizeof(held->uid), "%.*s", DISK_UID_SIZE - 1, uuid + strlen(UUID_PREFIX));
     held->minor = (uint32_t)strtoul(uuid + strlen(UUID_PREFIX) + DISK_UID_SIZE, NULL, 10);
+    if (waits_for_log(held->minor)) {
+        release->deferred = true;
+        return;
+    }
+    release->count++;
     held->note_fd = needs_note(held->minor) ? store_note(release->folder, held->minor) : -1;
     log_suspects(held);
     read_gate_set(held->uid, false);
@@ -187,11 +235,12 @@ static void withdraw_unfounded_note(const char *folder, uint32_t minor)
     }
 }
 
-int read_gate_release(const char *folder)
+static int release_once(const char *folder, bool *ret_deferred)
 {
     struct release release = {.folder = folder};
     int error = device_map_each("drover-", open_if_holding, &release);
-    if (release.count > 0) {
+    *ret_deferred = release.deferred;
+    if (release.count > 0 || release.deferred) {
         (void)usleep(OPEN_US); /* woken early: retried */
     }
     for (size_t i = 0; i < release.count; i++) {
@@ -201,6 +250,15 @@ int read_gate_release(const char *folder)
             withdraw_unfounded_note(folder, held->minor);
         }
         cleanup_fd(&held->note_fd);
+    }
+    return error;
+}
+
+int read_gate_release(const char *folder)
+{
+    int error = 0;
+    for (bool deferred = true; deferred && error == 0;) {
+        error = release_once(folder, &deferred);
     }
     return error;
 }

@@ -27,6 +27,8 @@ struct device_map_table read_gate_data_table(const char *disk_uid, const struct 
                                              uint64_t offset_bytes, char text[ERROR_TRAP_TABLE_SIZE]);
 /* Without `holds`, failed reads pass at once. */
 void read_gate_set(const char *disk_uid, bool holds);
+/* `sole`: the log has only this replica of the two as in sync. It lasts until the next call, or a boot. Never waits. */
+int read_gate_mark_sole(uint32_t minor, bool sole);
 /* Fails the reads that wait in this host's gates. It waits for no pool, and not for DRBD, whose commands may wait for those reads. */
 int read_gate_release(const char *folder);
 

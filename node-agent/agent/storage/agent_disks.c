@@ -1320,6 +1320,7 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     disk_engine_skip_flushes(part->engine, disk->uid,
                              barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
     disk_engine_trap(part->engine, disk->uid, trap_plan_make(cluster_state_view(context->state), disk, &seen, view.host_id));
+    disk_engine_mark_sole(part->engine, disk->uid, trap_plan_is_sole(disk, view.host_id));
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;

@@ -2,7 +2,8 @@
 """A drive reports hardware errors while no droverd can react: for the peer's reads in a verification, for writes on either host, and for flushes.
 
 No write is acknowledged until the log has that replica as out of date, so a crash at any moment loses nothing. That also holds
-after an interrupted resync. A bad sector of an idle disk is still repaired, and a read that waits does not prevent a failover."""
+after an interrupted resync, and just after a complete one.
+A bad sector of an idle disk is still repaired, and a read that waits does not prevent a failover."""
 from __future__ import annotations
 
 import contextlib
@@ -123,6 +124,34 @@ def wait_repaired(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
     victim.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts")
 
 
+def read_after_resync(drive: bad_drive.BadDrive, place: int) -> None:
+    """The log still has the owner's replica as the only one in sync, so no evidence could put it out of date."""
+    s, owner, others = drive.s, drive.host, (drive.peer, drive.third)
+    s.say("a read fails just after a resync, without a quorum")
+    s.cluster.ask("cluster", "set", "fill-limit", "1M")
+    drive.first_event = s.cluster.last_event()
+    drive.peer.link_cut()
+    replica_moves.fill(owner, drive.device.rpartition("-")[2], 6)
+    drive.spoil(place)
+    drive.peer.link_restore()
+    owner.run("until grep -q SyncSource /proc/drbd; do sleep 0.1; done", timeout=90)
+    try:
+        for host in others:
+            host.suspend_droverd()
+        s.check("SyncSource" in owner.run("cat /proc/drbd").out, "the resync ended too early")
+        owner.run(f"""dmesg --clear; until grep -q ds:UpToDate/UpToDate /proc/drbd; do sleep 0.1; done
+            dd if={drive.device} of=/run/read bs=4k skip={place * 256} count=1 iflag=direct >/dev/null 2>&1 &
+            until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1.5""", timeout=60)
+        s.check_safety("Failed" not in owner.run("dmesg | grep 'disk( '", check=False).out, "the only in-sync replica was detached")
+    finally:
+        for host in others:
+            host.run("pkill -CONT -x droverd")
+    said = owner.run("until [ -s /run/read ]; do sleep 0.1; done; head -n 1 /run/read", timeout=60).out
+    s.check_safety(said == f"{place}\n", f"the read returns {said!r}")
+    s.cluster.ask("cluster", "set", "fill-limit", "none")
+    wait_repaired(drive, owner, place)
+
+
 def verify_idle(drive: bad_drive.BadDrive, place: int) -> None:
     s = drive.s
     drive.guest.writer.stop()
@@ -160,10 +189,11 @@ def run(s: Scenario) -> None:
     drive = bad_drive.BadDrive(s, on_peer_too=True)
     s.cluster.ask("cluster", "set", "heal-after", "60")
     s.cluster.prefer(drive.third)
-    for place in range(PLACE, PLACE + 5):  # a write to a new chunk would fail in the pool's metadata first
+    for place in range(PLACE, PLACE + 6):  # a write to a new chunk would fail in the pool's metadata first
         drive.write(place, "old" if place in (PLACE + 1, PLACE + 2, PLACE + 4) else "")
     wait_in_sync(drive)
     verify_unreported(drive)
+    read_after_resync(drive, PLACE + 5)
 
     interrupt_resync(drive)
     reject(drive, drive.peer, "writes", PLACE + 1)
