@@ -34,9 +34,9 @@ class BadDrive:
         self.first_event = s.cluster.last_event()
 
     def write(self, place: int, text: str = "", first_block: int = 0, blocks: int = 16) -> None:
-        """As the guest would. Each sector begins with the line `text`, by default the place's number."""
+        """As the guest would, with FUA. Each sector begins with the line `text`, by default the place's number."""
         sector = f"{text or place}\n".encode().ljust(records.SLOT, b".")
-        self.guest.host.run(f"dd of={self.device} bs=4k seek={place * 256 + first_block} iflag=fullblock oflag=direct status=none",
+        self.guest.host.run(f"dd of={self.device} bs=4k seek={place * 256 + first_block} iflag=fullblock oflag=direct,dsync status=none",
                             stdin=sector * 8 * blocks, timeout=120)
 
     def spoil(self, place: int, host: Host | None = None) -> None:

@@ -36,7 +36,6 @@ def run(s: scenario.Scenario) -> None:
     bad.write(COPIED)
     s.cluster.ask("snapshot", "create", guest.name, "before")
     bad.write(READ)
-    guest.host.run(["sync", bad.device])  # the peer's power cut may undo a write that was not flushed
     s.cluster.ask("cluster", "set", "heal-after", "60")
     absent.power_cut()
     bad.wait_states({bad.host: "current", absent: "behind"})
