@@ -30,6 +30,9 @@ for pid in $(pgrep -x drover-vmm) $(pgrep -f 'drover-vmm --name' | sort -u); do 
 echo "$task $(cat $task/comm $task/wchan 2>/dev/null | tr '\\n' ' ') $(cut -d' ' -f3,14,15 $task/stat)"; done; done | sort -u
 grep -A12 -E 'cpu: |kvm|apic_timer' /proc/timer_list | head -n 150
 for socket in /run/*.control /run/drover/vms/*/control.sock; do [ -S $socket ] && timeout 5 drover-vmm control $socket status; done
+cd /sys/kernel/debug/tracing && echo 1 > events/kvm/kvm_exit/enable && sleep 0.5 && echo 0 > events/kvm/kvm_exit/enable && tail -n 60 trace
+for name in $(pgrep -a -x drover-vmm | sed -n 's/.* --name \\([^ ]*\\).*/\\1/p' | sort -u | head -n 4); do
+sleep 2 | timeout 3 drover vm console --lines 30 $name; done
 true
 """
 
