@@ -104,6 +104,22 @@ def case_a_restart_checks_its_files_first(c: Cluster) -> None:
     one.ok("vm", "reboot", "web")
 
 
+def case_a_restart_counts_on_no_host_that_does_not_answer(c: Cluster) -> None:
+    one, slow = unequal_hosts(c), c.hosts[2]
+    vmm, kernel = Path(c.work, "slow-vmm"), Path(c.work, "slow", "checked", "vmlinuz")
+    kernel.parent.mkdir(parents=True)
+    vmm.write_text(f'#!/bin/sh\n[ "$1" != check-files ] || exec sleep 60\nexec {BUILD}/tests/agent/fake_vm "$@"\n', encoding="utf-8")
+    vmm.chmod(0o755)
+    slow.stop()
+    slow.start("--vmm-path", str(vmm))
+    c.whole()
+    kernel.write_bytes(bytes(4096))
+    one.ok("vm", "create", "web", "--memory", "64M", "--kernel", str(kernel), "--no-ha", "--hosts", "n1")
+    one.ok("vm", "set", "web", "--hosts", "")
+    kernel.unlink()
+    one.refused("vm", "reboot", "web", says=str(kernel))
+
+
 def case_a_restart_follows_the_latest_stop_timeout(c: Cluster) -> None:
     one = unequal_hosts(c)
     create(one, "web", "64M", stops_ms=600000)
@@ -162,4 +178,5 @@ def case_a_name_and_limits_change_without_a_restart(c: Cluster) -> None:
 
 CASES = [case_a_name_and_limits_change_without_a_restart,
          case_a_restart_reports_what_became_of_its_change, case_a_restart_keeps_its_place, case_a_restart_checks_its_files_first,
+         case_a_restart_counts_on_no_host_that_does_not_answer,
          case_a_restart_follows_the_latest_stop_timeout, case_an_interrupted_restart_names_its_task]

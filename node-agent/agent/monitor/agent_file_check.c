@@ -26,13 +26,13 @@ static void on_ended(void *owner, const struct child_run_end *end)
 {
     struct agent_file_check_run *run = owner;
     struct agent_file_check *check = run->check;
-    char problem[ERROR_TEXT_SIZE];
+    char problem[ERROR_TEXT_SIZE] = "";
     bool hung = end->error == -ETIMEDOUT, unusable = end->error == 0 && end->status == FILE_CHECK_EXIT_UNUSABLE;
     const char *last = hung || unusable ? strrchr(end->output, '\n') : NULL;
     if (last != NULL) {
         (void)snprintf(problem, sizeof(problem), "%s%s", last + 1, hung ? ": its storage does not respond" : "");
     }
-    run->done(run->owner, last != NULL ? problem : NULL);
+    run->done(run->owner, end->error == 0 && end->status == 0 ? NULL : problem);
     struct agent_file_check_run **link = &check->first;
     while (*link != run) {
         link = &(*link)->next;

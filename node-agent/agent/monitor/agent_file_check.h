@@ -8,7 +8,7 @@
 struct member_context;
 struct agent_file_check_run;
 
-/* `problem` is NULL, or "PATH: CAUSE". */
+/* `problem` is NULL, "PATH: CAUSE", or "" if the check has failed without a result. */
 typedef void (*agent_file_check_done)(void *owner, const char *problem);
 
 /* Starts zeroed. */

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/formats/file_check.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/bridges.h"
 #include "consensus/state/monitor/host_files.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/device_checks.h"
@@ -48,6 +49,7 @@ static void list_entries(enum api_file_check_scope scope, const Drover__VmSpec *
 static void on_answer(void *request, int error, const char *text, unsigned status, const void *body, size_t size)
 {
     struct api_file_check_host *host = request;
+    host->can_open = error == 0 && status == 200;
     if (error == 0 && status == FILE_CHECK_HTTP_UNUSABLE && size > 0) {
         (void)snprintf(host->problem, sizeof(host->problem), "%.*s", (int)size, (const char *)body);
     }
@@ -57,7 +59,7 @@ static void on_answer(void *request, int error, const char *text, unsigned statu
     }
 }
 
-/* A host that reports no bridges is too old for the question. */
+/* Below that level, a host may be too old for the question. */
 static bool is_due(const struct api_file_check *check, const Drover__HostRecord *host)
 {
     const struct api_core *core = check->call->core;
@@ -66,8 +68,8 @@ static bool is_due(const struct api_file_check *check, const Drover__HostRecord 
             return false;
         }
     }
-    return check->count < LIMIT_HOSTS && host->bridges != NULL && !host->witness &&
-           core->backend->host_expected(core->owner, host->host_id);
+    return check->count < LIMIT_HOSTS && cluster_state_view(api_state(check->call))->level >= BRIDGES_LEVEL &&
+           !host->witness && core->backend->host_expected(core->owner, host->host_id);
 }
 
 bool api_file_check_ask(struct api_file_check *check, struct api_call *call, const Drover__VmRecord *vm,
@@ -103,4 +105,14 @@ const struct api_file_check_host *api_file_check_problem(const struct api_file_c
         }
     }
     return NULL;
+}
+
+bool api_file_check_can_open(const struct api_file_check *check, uint64_t host_id)
+{
+    for (unsigned i = 0; i < check->count; i++) {
+        if (check->hosts[i].host_id == host_id) {
+            return check->hosts[i].can_open;
+        }
+    }
+    return false;
 }

@@ -20,6 +20,7 @@ enum api_file_check_scope {
 struct api_file_check_host {
     struct api_file_check *check;
     uint64_t host_id;
+    bool can_open;     /* it has said so */
     char problem[240]; /* "PATH: CAUSE"; "": none, or the host cannot tell */
 };
 
@@ -36,5 +37,6 @@ bool api_file_check_ask(struct api_file_check *check, struct api_call *call, con
                         const Drover__VmSpec *spec, uint64_t host_id);
 /* That host's answer if it has a problem, or with 0 the first such answer; else NULL. */
 const struct api_file_check_host *api_file_check_problem(const struct api_file_check *check, uint64_t host_id);
+bool api_file_check_can_open(const struct api_file_check *check, uint64_t host_id);
 
 #endif

@@ -85,7 +85,7 @@ static bool is_owner(const void *vm, uint64_t host_id)
 static bool has_files(const void *owner, uint64_t host_id)
 {
     const struct api_file_check *files = owner;
-    return is_expected(files->call->core, host_id) && api_file_check_problem(files, host_id) == NULL;
+    return is_expected(files->call->core, host_id) && api_file_check_can_open(files, host_id);
 }
 
 /* The other hosts are asked only if the VM's own cannot start it. */
