@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/formats/file_check.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/monitor/bridges.h"
 #include "consensus/state/monitor/host_files.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/device_checks.h"
@@ -59,7 +58,7 @@ static void on_answer(void *request, int error, const char *text, unsigned statu
     }
 }
 
-/* Below that level, a host may be too old for the question. */
+/* A host that reports no bridges is too old for the question. */
 static bool is_due(const struct api_file_check *check, const Drover__HostRecord *host)
 {
     const struct api_core *core = check->call->core;
@@ -68,8 +67,8 @@ static bool is_due(const struct api_file_check *check, const Drover__HostRecord 
             return false;
         }
     }
-    return check->count < LIMIT_HOSTS && cluster_state_view(api_state(check->call))->level >= BRIDGES_LEVEL &&
-           !host->witness && core->backend->host_expected(core->owner, host->host_id);
+    return check->count < LIMIT_HOSTS && host->bridges != NULL && !host->witness &&
+           core->backend->host_expected(core->owner, host->host_id);
 }
 
 bool api_file_check_ask(struct api_file_check *check, struct api_call *call, const Drover__VmRecord *vm,
