@@ -115,7 +115,10 @@ bool drbd_state_next(const char **at, struct drbd_state *ret_state)
                 found = true;
             }
         } else if (found) {
-            const char *differs = strstr(line, " oos:");
+            const char *differs = strstr(line, " oos:"), *unanswered = strstr(line, " ua:");
+            if (unanswered != NULL && unanswered[4] != '-') {
+                ret_state->unanswered = (uint32_t)strtoul(unanswered + 4, NULL, 10);
+            }
             if (differs != NULL) {
                 ret_state->differs_bytes = strtoull(differs + 5, NULL, 10) * 1024u;
                 ret_state->skips_flushes = strstr(line, " wo:f ") == NULL;

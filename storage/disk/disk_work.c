@@ -63,6 +63,7 @@
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
 #define DRAIN_MS      15000u /* in one try, because each starts with a full queue again */
 #define QUIET_LOOK_US 50000u
+#define BACKLOG_MAX   1024u /* requests of a verification, one page each: a quarter of the least max-buffers */
 #define KEPT_BITS_PART 4u
 #define RESYNC_NOTE   ".resync"
 #define PEER_OUTDATED ":::::::::1" /* for `drbdmeta set-gi`: only this flag changes */
@@ -905,6 +906,19 @@ static int connect_it(struct step *step)
 }
 
 /*
+ * A verification's reads fill max-buffers while a drive holds them, and after an error they are freed only once DRBD's helper has ended.
+ * If the link ends meanwhile, the receiver crashes: drbd_drain_block() in the kernel uses the page that it did not get.
+ */
+static void await_backlog(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_MS;
+    while (read_state(step) == 0 && step->state.link == DRBD_LINK_CONNECTED && step->state.unanswered > BACKLOG_MAX &&
+           (step->order->expendable || step->state.disk <= DRBD_DISK_FAILED) && disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+}
+
+/*
  * DRBD waits for its writes to this host's storage before it lets go, and takes no order for any disk meanwhile. What waits for a device
  * that has failed comes to an end so: this copy is filled again anyway.
  */
@@ -913,6 +927,7 @@ static void let_writes_fail(struct step *step)
     if (step->order->expendable) {
         (void)set_queueing(step, false); /* not there: nothing waits */
     }
+    await_backlog(step);
 }
 
 /* The second new generation moves the last one that the other replica can know into the history, for which DRBD has no bitmap. */

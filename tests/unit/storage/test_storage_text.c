@@ -14,7 +14,7 @@ static const char proc_drbd[] =
     " 1: cs:Unconfigured\n"
     "\n"
     "10000: cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----\n"
-    "    ns:0 nr:2204 dw:10140 dr:0 al:0 bm:0 lo:0 pe:3 ua:0 ap:0 ep:1 wo:f oos:62476\n"
+    "    ns:0 nr:2204 dw:10140 dr:0 al:0 bm:0 lo:0 pe:3 ua:4107 ap:0 ep:1 wo:f oos:62476\n"
     "\t[>...................] sync'ed:  6.3% (62476/64680)K\n"
     "\tfinish: 0:00:52 speed: 1,100 (1,100) want: 1,800 K/sec\n"
     "10001: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----\n"
@@ -38,6 +38,7 @@ static void test_each_device_of_the_kernel_is_read(void **state)
     assert_int_equal(seen.disk, DRBD_DISK_INCONSISTENT);
     assert_int_equal(seen.peer_disk, DRBD_DISK_UP_TO_DATE);
     assert_int_equal(seen.differs_bytes, 62476 * 1024);
+    assert_int_equal(seen.unanswered, 4107);
     assert_false(seen.skips_flushes);
 
     assert_true(drbd_state_next(&at, &seen));
