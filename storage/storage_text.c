@@ -96,6 +96,14 @@ static bool read_state(const char *text, struct drbd_state *state)
     return true;
 }
 
+/* 0 if it is missing, or negative as after a lost link. */
+static uint32_t read_counter(const char *line, const char *label)
+{
+    const char *at = strstr(line, label);
+    long count = at != NULL ? strtol(at + strlen(label), NULL, 10) : 0;
+    return count > 0 ? (uint32_t)count : 0;
+}
+
 bool drbd_state_next(const char **at, struct drbd_state *ret_state)
 {
     char line[LINE_SIZE];
@@ -115,11 +123,10 @@ bool drbd_state_next(const char **at, struct drbd_state *ret_state)
                 found = true;
             }
         } else if (found) {
-            const char *differs = strstr(line, " oos:"), *unanswered = strstr(line, " ua:");
-            if (unanswered != NULL && unanswered[4] != '-') {
-                ret_state->unanswered = (uint32_t)strtoul(unanswered + 4, NULL, 10);
-            }
+            const char *differs = strstr(line, " oos:");
             if (differs != NULL) {
+                ret_state->pending = read_counter(line, " pe:");
+                ret_state->unanswered = read_counter(line, " ua:");
                 ret_state->differs_bytes = strtoull(differs + 5, NULL, 10) * 1024u;
                 ret_state->skips_flushes = strstr(line, " wo:f ") == NULL;
             }

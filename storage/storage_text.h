@@ -35,7 +35,7 @@ struct drbd_state {
     bool suspended;
     bool skips_flushes; /* at the peer's barriers */
     uint64_t differs_bytes;
-    uint32_t unanswered; /* requests of the peer; drbd_state_same() ignores it */
+    uint32_t pending, unanswered; /* requests to the peer and from it; drbd_state_same() ignores them */
 };
 
 /* Parses the next device of /proc/drbd, and advances `at`. Returns false at the end. */

@@ -125,7 +125,7 @@ enum {
 #define LOG_EXTENTS 6433u
 
 /*
- * The peer stops receiving at max-buffers pages, so the default holds one batch of a write cache.
+ * The peer almost stops receiving at max-buffers pages, so the default holds one batch of a write cache.
  *
  * A resync requests at most half of max-buffers every 100 ms (drbd_rs_number_requests() in the kernel): 80 MiB/s with
  * the default, 2.5 GiB/s with DRBD's maximum. The pages are allocated on demand, for each disk, so only a disk that is

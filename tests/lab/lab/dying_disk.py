@@ -2,6 +2,7 @@
 """Devices that die below a host's disks."""
 from __future__ import annotations
 
+import re
 import time
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,9 @@ if TYPE_CHECKING:
 NEW = [f"/dev/disk/by-id/virtio-shared{number}" for number in (5, 6)]  # in place of dead ones
 SECOND = "/dev/disk/by-id/virtio-shared7"
 TWO = "h2"  # has its disks on two devices, of which one dies
+MAX_BUFFERS = 4096
+# DRBD's helper finds this first. While it runs, DRBD cannot free a verification's failed reads.
+SLOW_GREP = b'#!/bin/sh\n[ -z "$DRBD_PEER_ADDRESS" ] || sleep 2\nexec /bin/grep "$@"\n'
 
 
 def _below(host: Host, action: str, kind: str) -> None:
@@ -47,6 +51,21 @@ def die(host: Host) -> None:
 def stall(host: Host) -> None:
     """The device accepts requests and completes none, until the host is reset."""
     host.run("DM_DISABLE_UDEV=1 dmsetup suspend --noflush --nolockfs below")
+
+
+def slow_helper_after_backlog(s: Scenario, host: Host) -> None:
+    """Waits until a verification's reads fill DRBD's buffers. An end of the link during DRBD's next helper would crash its receiver."""
+    end = time.monotonic() + 30 * settings.slack()
+    while max(map(int, re.findall(r" ua:(\d+)", said := host.run("cat /proc/drbd").out))) < MAX_BUFFERS:
+        s.check(time.monotonic() < end, f"the verification's reads do not pile up: {said}")
+        time.sleep(0.5)
+    host.run("cat > /sbin/grep; chmod +x /sbin/grep", stdin=SLOW_GREP)
+
+
+def check_drbd_survived(s: Scenario, host: Host) -> None:
+    log = host.run("rm /sbin/grep; dmesg").out
+    s.check("local-io-error" in log, "DRBD has not seen the error")
+    s.check_safety("Oops" not in log, "DRBD crashed when the link ended")
 
 
 def restart(host: Host) -> None:

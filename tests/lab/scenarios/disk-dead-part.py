@@ -3,7 +3,6 @@
 runs, and what was lost is filled from the other host."""
 from __future__ import annotations
 
-import re
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -35,11 +34,6 @@ file=/var/lib/drover/{name}.raw
 drover disk import {name} {on} $file
 rm $file
 """
-# DRBD's helper finds this first. While it runs, DRBD cannot free the verification's failed reads.
-SLOW_HELPER = """printf '#!/bin/sh\\n[ -z "$DRBD_PEER_ADDRESS" ] || sleep 2\\nexec /bin/grep "$@"\\n' > /sbin/grep
-chmod +x /sbin/grep
-"""
-MAX_BUFFERS = 4096
 NEW = "/dev/disk/by-id/virtio-shared6"
 
 
@@ -86,13 +80,10 @@ def run(s: Scenario) -> None:
         s.check(time.monotonic() < began + 90 * settings.slack(), f"nobody says so: {s.cluster.read('/cluster')['warnings']}")
         time.sleep(1)
     s.say(str(s.cluster.read("/cluster")["warnings"]))
-    backlog = max(int(count) for count in re.findall(r" ua:(\d+)", victim.run("cat /proc/drbd").out))
-    s.check(backlog >= MAX_BUFFERS, f"only {backlog} reads of the verification wait")
-    victim.run(SLOW_HELPER)
+    dying_disk.slow_helper_after_backlog(s, victim)
     began = time.monotonic()
     s.cluster.ask("storage", "add", victim.name, NEW)
-    victim.run("rm /sbin/grep")
-    s.check_safety("Oops" not in victim.run("dmesg").out, "DRBD crashed when the link ended")
+    dying_disk.check_drbd_survived(s, victim)
     own_disks.wait(s, "three", "it is not filled again", lambda disk: [copy["state"] for copy in disk["copies"]] == ["current"] * 2, 180)
     s.figure("exchanged_s", time.monotonic() - began)
     s.check_safety(sums(s, victim) == sums(s, other) == before, "a copy is not what it was")

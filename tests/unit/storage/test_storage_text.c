@@ -38,6 +38,7 @@ static void test_each_device_of_the_kernel_is_read(void **state)
     assert_int_equal(seen.disk, DRBD_DISK_INCONSISTENT);
     assert_int_equal(seen.peer_disk, DRBD_DISK_UP_TO_DATE);
     assert_int_equal(seen.differs_bytes, 62476 * 1024);
+    assert_int_equal(seen.pending, 3);
     assert_int_equal(seen.unanswered, 4107);
     assert_false(seen.skips_flushes);
 
