@@ -907,7 +907,7 @@ static int connect_it(struct step *step)
 
 /*
  * A verification's reads fill max-buffers while a drive holds them, and after an error they are freed only once DRBD's helper has ended.
- * If either side ends the link meanwhile, the receiver crashes: drbd_drain_block() in the kernel uses the page that it did not get.
+ * If either host ends the link meanwhile, the receiver crashes: drbd_drain_block() in the kernel uses the page that it did not get.
  */
 static bool has_backlog(const struct drbd_state *state, bool expendable)
 {
