@@ -86,6 +86,7 @@ static bool read_state(const char *text, struct drbd_state *state)
     state->configured = true;
     state->link = link_of(link);
     state->verifying = strncmp(link, "Verify", 6) == 0;
+    state->verify_target = strcmp(link, "VerifyT") == 0;
     state->copying = state->link == DRBD_LINK_CONNECTED && !state->verifying &&
                      strcmp(link, "Connected") != 0;
     state->primary = strcmp(role, "Primary") == 0;

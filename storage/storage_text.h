@@ -30,6 +30,7 @@ struct drbd_state {
     bool configured;
     enum drbd_link link;
     bool copying, verifying;
+    bool verify_target; /* the peer has started that verification; drbd_state_same() ignores it */
     bool primary, peer_primary;
     enum drbd_disk disk, peer_disk;
     bool suspended;

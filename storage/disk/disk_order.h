@@ -76,6 +76,7 @@ struct disk_order {
     bool traps;       /* new layers include read_gate.h; CONNECT: DISK_TRAP_WRITES is in force before a new link */
     bool alone;
     bool expendable;                    /* the local replica is out of date, so its pending writes may fail */
+    bool peer_fenced;                   /* a failover may wait, so the end of the link does not wait for the peer */
     bool half_filled;                   /* PROMOTE, with `alone`: even if the replica is inconsistent */
     const char *made_from;              /* MAKE: the snapshot to clone, as "UID-PLACE"; "": none */
     uint64_t compare_index, from_bytes; /* COMPARE; the index identifies the verification */

@@ -908,18 +908,19 @@ static int connect_it(struct step *step)
 /*
  * A verification's reads fill max-buffers while a drive holds them, and after an error they are freed only once DRBD's helper has ended.
  * If either host ends the link meanwhile, the receiver crashes: drbd_drain_block() in the kernel uses the page that it did not get.
+ * The verification's source never has that many pending at its peer, but can exceed BACKLOG_MAX without any error.
  */
-static bool has_backlog(const struct drbd_state *state, bool expendable)
+static bool has_backlog(const struct drbd_state *state, const struct disk_order *order)
 {
-    bool here = state->unanswered > BACKLOG_MAX && (expendable || state->disk <= DRBD_DISK_FAILED);
-    bool there = state->pending > BACKLOG_MAX && (state->verifying || state->peer_disk == DRBD_DISK_FAILED);
-    return state->link == DRBD_LINK_CONNECTED && (here || there);
+    bool here = state->unanswered > BACKLOG_MAX && (order->expendable || state->disk <= DRBD_DISK_FAILED);
+    bool there = state->pending > BACKLOG_MAX && (state->verify_target || state->peer_disk == DRBD_DISK_FAILED);
+    return state->link == DRBD_LINK_CONNECTED && (here || (there && !order->peer_fenced));
 }
 
 static void await_backlog(struct step *step)
 {
     uint64_t until_ms = disk_pause_now_ms() + QUIET_MS;
-    while (read_state(step) == 0 && has_backlog(&step->state, step->order->expendable) && disk_pause_now_ms() < until_ms) {
+    while (read_state(step) == 0 && has_backlog(&step->state, step->order) && disk_pause_now_ms() < until_ms) {
         (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
     }
 }

@@ -103,6 +103,7 @@ static bool order(struct look *look, enum disk_order_kind kind)
     next->traps = cluster_state_view(look->state)->level >= DISK_TRAP_LEVEL;
     next->expendable =
         is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) || is(look->own, DROVER__COPY_STATE__COPY_STATE_REMOVING);
+    next->peer_fenced = look->other_host != NULL && look->other_host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     next->own_address =
         own_host != NULL && own_host->storage != NULL ? own_host->storage->address : "";
     next->peer_address = look->other_host != NULL && look->other_host->storage != NULL

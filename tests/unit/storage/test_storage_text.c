@@ -56,6 +56,16 @@ static void test_each_device_of_the_kernel_is_read(void **state)
     assert_false(drbd_state_next(&at, &seen));
 }
 
+static void test_the_target_of_a_verification_is_told_from_its_source(void **state)
+{
+    const char *at = "10000: cs:VerifyS ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
+                     "10001: cs:VerifyT ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n";
+    struct drbd_state seen;
+    (void)state;
+    assert_true(drbd_state_next(&at, &seen) && seen.verifying && !seen.verify_target);
+    assert_true(drbd_state_next(&at, &seen) && seen.verifying && seen.verify_target);
+}
+
 static void test_copies_are_alike_only_while_nobody_writes_elsewhere(void **state)
 {
     struct drbd_state seen = {.link = DRBD_LINK_CONNECTED, .disk = DRBD_DISK_UP_TO_DATE, .peer_disk = DRBD_DISK_UP_TO_DATE};
@@ -129,6 +139,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_device_of_the_kernel_is_read),
+        cmocka_unit_test(test_the_target_of_a_verification_is_told_from_its_source),
         cmocka_unit_test(test_copies_are_alike_only_while_nobody_writes_elsewhere),
         cmocka_unit_test(test_text_that_ends_too_early_does_no_harm),
         cmocka_unit_test(test_only_version_8_4_is_known),
