@@ -56,7 +56,8 @@ struct disk {
     bool pace_unset; /* DRBD may have another one */
     bool skips_flushes; /* wanted; `state` has what DRBD does */
     unsigned traps;     /* wanted */
-    bool traps_known, traps_unset, sole_known, sole;
+    bool traps_known, traps_unset;
+    bool gated;
     uint64_t trap_again_ms; /* after a failure */
     bool fails_verifying; /* it became `failing` while the peer verified it, most likely by a bad sector */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
@@ -210,9 +211,15 @@ static void drop(struct disk *disk)
 /* /proc/drbd, which waits for nothing. */
 static bool read_states(struct disk_engine *engine)
 {
+    bool changed = false;
+    for (size_t i = 0; i < engine->disk_count; i++) {
+        struct disk *disk = engine->disks[i];
+        bool gated = read_gate_is_marked(disk->minor);
+        changed = changed || gated != disk->gated;
+        disk->gated = gated;
+    }
     (void)file_read_text("/proc/drbd", engine->states, STATES_SIZE); /* else there is no device */
 
-    bool changed = false;
     const char *at = engine->states;
     struct drbd_state states[DISK_WORK_DISKS];
     size_t count = 0;
@@ -760,12 +767,11 @@ void disk_engine_trap(struct disk_engine *engine, const char *uid, unsigned trap
     }
 }
 
-void disk_engine_mark_sole(struct disk_engine *engine, const char *uid, bool sole)
+void disk_engine_open_gate(const struct disk_engine *engine, const char *uid)
 {
-    struct disk *disk = find_anywhere(engine, uid);
-    if (disk != NULL && disk->minor != 0 && (!disk->sole_known || disk->sole != sole)) {
-        disk->sole_known = read_gate_mark_sole(disk->minor, sole) == 0;
-        disk->sole = sole;
+    const struct disk *disk = find_anywhere(engine, uid);
+    if (disk != NULL) {
+        read_gate_allow(disk->minor);
     }
 }
 
@@ -845,7 +851,8 @@ static void release_gates(struct disk_engine *engine)
     const struct disk_work work = work_of(engine, DISK_WORK_GATES);
     cleanup_fd(&engine->gates_fd);
     engine->gates_fd = open("/dev/mapper/control", O_RDONLY | O_CLOEXEC); /* events count from here on */
-    if (engine->gates_fd >= 0 && disk_job_start(engine->jobs, &work, NULL, on_gates_released, engine, &engine->gate_job) != 0) {
+    if (engine->gates_fd >= 0 &&
+        (read_gate_prepare() != 0 || disk_job_start(engine->jobs, &work, NULL, on_gates_released, engine, &engine->gate_job) != 0)) {
         cleanup_fd(&engine->gates_fd);
     }
 }
@@ -1111,6 +1118,7 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
         .suspended = is_suspended(disk),
         .failing = disk->failing || (state->configured && state->disk == DRBD_DISK_FAILED),
         .blocked = state->primary && state->disk == DRBD_DISK_FAILED && state->peer_disk == DRBD_DISK_UP_TO_DATE,
+        .gated = disk->gated,
         .no_data = state->suspended && state->link == DRBD_LINK_CONNECTED,
         .link = link_of(disk),
         .two_writers = disk->two_writers,

@@ -81,8 +81,8 @@ void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct 
 void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool skips);
 /* A set of enum disk_trap. The layers stay as they are until the first call. */
 void disk_engine_trap(struct disk_engine *engine, const char *uid, unsigned traps);
-/* See read_gate_mark_sole(). */
-void disk_engine_mark_sole(struct disk_engine *engine, const char *uid, bool sole);
+/* Lets a failed read reach DRBD. Repeat it while the disk is `gated`. */
+void disk_engine_open_gate(const struct disk_engine *engine, const char *uid);
 /* Lets writes continue on the peer alone. Repeat it while the disk is `blocked`. It is no order, as those may wait for it. */
 void disk_engine_unblock(const struct disk_engine *engine, const char *uid);
 /* The IP addresses with which the disk's link was set up. False: it has no link. */

@@ -5,14 +5,17 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_task.h"
 #include "storage/disk/disk_work.h"
@@ -23,13 +26,18 @@
 #define SECTOR   512u
 #define DRAIN_MS 10000u  /* for the reads in flight, at a resize */
 #define OPEN_US  200000u /* for a kernel thread to fail the queued reads; otherwise they are retried */
-#define LOG_MS   20000u  /* for the log and DRBD to agree about the peer */
+#define LOOK_US  100000u
+#define LOG_MS   20000u  /* for the log */
 
 #define GATE        "-gate"
 #define RAID        "-gateraid"
 #define UUID_PREFIX "DROVER-GATE-" /* then the UID and DRBD's minor, because DRBD may be too busy to tell that */
 #define UUID_SIZE   129u
-#define SOLE_MARK   "/run/drover-sole-minor-%" PRIu32 /* empty, or the time until which its gate waits */
+
+enum mark { MARK_NONE, MARK_WAITS, MARK_OPENS };
+
+/* One enum mark for each slot, shared between droverd and its job. */
+static atomic_uchar *marks;
 
 struct held {
     char uid[DISK_UID_SIZE];
@@ -39,7 +47,8 @@ struct held {
 
 struct release {
     const char *folder;
-    bool deferred;
+    uint64_t until_ms[LIMIT_DISKS]; /* for each gate that waits for the log; else 0 */
+    bool deferred[LIMIT_DISKS];     /* in this round */
     size_t count;
     struct held held[DISK_WORK_DISKS];
 };
@@ -133,43 +142,67 @@ static bool needs_note(uint32_t minor)
            (state.peer_disk == DRBD_DISK_UP_TO_DATE || state.peer_disk == DRBD_DISK_UNKNOWN);
 }
 
-int read_gate_mark_sole(uint32_t minor, bool sole)
+int read_gate_prepare(void)
 {
-    const struct storage_name path = name_format(SOLE_MARK, minor);
-    if (!sole) {
-        return unlink(path.text) == 0 || errno == ENOENT ? 0 : -errno;
+    if (marks == NULL) {
+        void *memory = mmap(NULL, LIMIT_DISKS * sizeof(*marks), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (memory == MAP_FAILED) {
+            return -errno;
+        }
+        marks = memory;
     }
-    CLEANUP(cleanup_fd) int fd = open(path.text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    return fd < 0 ? -errno : 0;
+    for (size_t slot = 0; slot < LIMIT_DISKS; slot++) {
+        marks[slot] = MARK_NONE;
+    }
+    return 0;
+}
+
+bool read_gate_is_marked(uint32_t minor)
+{
+    return marks != NULL && minor - DISK_MINOR_FIRST < LIMIT_DISKS && marks[minor - DISK_MINOR_FIRST] != MARK_NONE;
+}
+
+void read_gate_allow(uint32_t minor)
+{
+    unsigned char waits = MARK_WAITS;
+    if (read_gate_is_marked(minor)) {
+        (void)atomic_compare_exchange_strong(&marks[minor - DISK_MINOR_FIRST], &waits, MARK_OPENS); /* else it is open already */
+    }
 }
 
 /*
- * Evidence cannot put the log's only in-sync replica out of date, so the gate waits while the other one could acknowledge a write alone.
- * Once it was complete, it could also do so after a reconnect.
+ * The peer could acknowledge a write alone. Once it was complete, it could also do so after a reconnect. While the writes are
+ * suspended for a lost peer, the next attach would crash the kernel: __req_mod() restarts those that have completed.
  */
-static bool waits_for_log(uint32_t minor)
+static bool is_at_risk(uint32_t minor, bool began)
 {
     struct drbd_state state;
-    uint64_t now_ms = disk_pause_now_ms(), until_ms = now_ms + LOG_MS;
-    CLEANUP(cleanup_fd) int fd = open(name_format(SOLE_MARK, minor).text, O_RDWR | O_CLOEXEC);
-    if (fd < 0) {
+    if (!is_attached(minor, &state)) {
         return false;
     }
-    bool began = pread(fd, &until_ms, sizeof(until_ms), 0) == sizeof(until_ms);
-    bool at_risk = is_attached(minor, &state) &&
-                   (began && state.peer_disk == DRBD_DISK_UNKNOWN
-                        ? state.link != DRBD_LINK_ALONE
-                        : state.peer_disk == DRBD_DISK_UP_TO_DATE && (state.primary || state.peer_primary));
-    if (at_risk && now_ms < until_ms && pwrite(fd, &until_ms, sizeof(until_ms), 0) == sizeof(until_ms)) {
+    if (state.peer_disk == DRBD_DISK_UNKNOWN) {
+        return (state.primary && state.suspended) || (began && state.link != DRBD_LINK_ALONE);
+    }
+    return state.peer_disk == DRBD_DISK_UP_TO_DATE && (state.primary || state.peer_primary);
+}
+
+static bool waits_for_log(struct release *release, uint32_t minor)
+{
+    uint32_t slot = minor - DISK_MINOR_FIRST;
+    uint64_t now_ms = disk_pause_now_ms();
+    bool began = release->until_ms[slot] != 0;
+    if (marks[slot] == MARK_OPENS || !is_at_risk(minor, began)) {
+        return false;
+    }
+    if (!began) {
+        release->until_ms[slot] = now_ms + LOG_MS;
+        marks[slot] = MARK_WAITS;
+    }
+    if (now_ms < release->until_ms[slot]) {
         return true;
     }
-    if (at_risk) {
-        const struct storage_name line = name_format(
-            "<3>drover: drbd%" PRIu32 ": a failed read passes before the log has its peer as in sync\n", minor);
-        (void)file_write_text("/dev/kmsg", line.text); /* nothing depends on it */
-    }
-    int truncated = ftruncate(fd, 0);
-    (void)truncated; /* else the next error does not wait */
+    const struct storage_name line = name_format("<3>drover: drbd%" PRIu32 ": a failed read passes before the log has it\n", minor);
+    (void)file_write_text("/dev/kmsg", line.text); /* nothing depends on it */
     return false;
 }
 
@@ -207,8 +240,11 @@ static void open_if_holding(void *owner, const char *name)
     struct held *held = &release->held[release->count];
     (void)snprintf(held->uid, sizeof(held->uid), "%.*s", DISK_UID_SIZE - 1, uuid + strlen(UUID_PREFIX));
     held->minor = (uint32_t)strtoul(uuid + strlen(UUID_PREFIX) + DISK_UID_SIZE, NULL, 10);
-    if (waits_for_log(held->minor)) {
-        release->deferred = true;
+    if (held->minor - DISK_MINOR_FIRST >= LIMIT_DISKS) {
+        return;
+    }
+    if (waits_for_log(release, held->minor)) {
+        release->deferred[held->minor - DISK_MINOR_FIRST] = true;
         return;
     }
     release->count++;
@@ -235,30 +271,47 @@ static void withdraw_unfounded_note(const char *folder, uint32_t minor)
     }
 }
 
-static int release_once(const char *folder, bool *ret_deferred)
+/* Returns whether a gate still waits. The others lose their marks only now, when DRBD shows each detach. */
+static bool end_round(struct release *release)
 {
-    struct release release = {.folder = folder};
-    int error = device_map_each("drover-", open_if_holding, &release);
-    *ret_deferred = release.deferred;
-    if (release.count > 0 || release.deferred) {
+    bool waits = false;
+    for (size_t slot = 0; slot < LIMIT_DISKS; slot++) {
+        waits = waits || release->deferred[slot];
+        if (!release->deferred[slot] && release->until_ms[slot] != 0) {
+            release->until_ms[slot] = 0;
+            marks[slot] = MARK_NONE;
+        }
+        release->deferred[slot] = false;
+    }
+    release->count = 0;
+    return waits;
+}
+
+static void close_gates(struct release *release)
+{
+    if (release->count > 0) {
         (void)usleep(OPEN_US); /* woken early: retried */
     }
-    for (size_t i = 0; i < release.count; i++) {
-        struct held *held = &release.held[i];
+    for (size_t i = 0; i < release->count; i++) {
+        struct held *held = &release->held[i];
         read_gate_set(held->uid, true);
         if (held->note_fd >= 0) {
-            withdraw_unfounded_note(folder, held->minor);
+            withdraw_unfounded_note(release->folder, held->minor);
         }
         cleanup_fd(&held->note_fd);
     }
-    return error;
 }
 
 int read_gate_release(const char *folder)
 {
-    int error = 0;
-    for (bool deferred = true; deferred && error == 0;) {
-        error = release_once(folder, &deferred);
+    static struct release release; /* this process does nothing else */
+    release.folder = folder;
+    for (;;) {
+        int error = device_map_each("drover-", open_if_holding, &release);
+        close_gates(&release);
+        if (!end_round(&release) || error != 0) {
+            return error;
+        }
+        (void)usleep(LOOK_US); /* woken early: looked early */
     }
-    return error;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Holds a failed read until the evidence of the detach is durable, and then lets DRBD see it. DRBD's helper stores that evidence
- * too late for a write that was already queued for the peer (drbd_send_and_submit() in the kernel). Blocking.
+ * Holds a failed read until the log and the evidence have the detach, and then lets DRBD see it. DRBD's helper comes too late
+ * for a write that was already queued for the peer (drbd_send_and_submit() in the kernel). Blocking.
  *
  *   drover-UID-data       dm-delay, without a delay: sends reads to the gate, and all else to drover-UID-low
  *   drover-UID-gate       dm-multipath queues a failed read
@@ -27,9 +27,13 @@ struct device_map_table read_gate_data_table(const char *disk_uid, const struct 
                                              uint64_t offset_bytes, char text[ERROR_TRAP_TABLE_SIZE]);
 /* Without `holds`, failed reads pass at once. */
 void read_gate_set(const char *disk_uid, bool holds);
-/* `sole`: the log has only this replica of the two as in sync. It lasts until the next call, or a boot. Never waits. */
-int read_gate_mark_sole(uint32_t minor, bool sole);
 /* Fails the reads that wait in this host's gates. It waits for no pool, and not for DRBD, whose commands may wait for those reads. */
 int read_gate_release(const char *folder);
+
+/* These three are for droverd's loop, and never wait. The first precedes each job that calls read_gate_release(). */
+int read_gate_prepare(void);
+/* A failed read waits for read_gate_allow(), or is passing. Call it before reading DRBD's state, which then shows the detach. */
+bool read_gate_is_marked(uint32_t minor);
+void read_gate_allow(uint32_t minor);
 
 #endif

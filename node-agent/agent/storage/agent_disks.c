@@ -1320,13 +1320,15 @@ static void look(struct agent_disks *disks, const struct part *part, struct entr
     disk_engine_skip_flushes(part->engine, disk->uid,
                              barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
     disk_engine_trap(part->engine, disk->uid, trap_plan_make(cluster_state_view(context->state), disk, &seen, view.host_id));
-    disk_engine_mark_sole(part->engine, disk->uid, trap_plan_is_sole(disk, view.host_id));
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;
     entry->blocked_index = plan.blocked_index;
     if (plan.clear_detach) {
         detach_evidence_clear(disks->folder, disk->slot);
+    }
+    if (plan.open_gate) {
+        disk_engine_open_gate(part->engine, disk->uid);
     }
     if (plan.unblock) {
         disk_engine_unblock(part->engine, disk->uid);

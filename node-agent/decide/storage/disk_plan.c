@@ -189,7 +189,7 @@ static void report_recovery(struct look *look)
         return;
     }
     if (seen->own == DISK_DATA_WHOLE) {
-        (void)(disk_copy_recovers(look->own) && say(look, DISK_WORD_CURRENT, look->own, ""));
+        (void)(disk_copy_recovers(look->own) && !seen->gated && say(look, DISK_WORD_CURRENT, look->own, ""));
     } else if (is_source(look) && is_current(look->other) && cluster_state_view(look->state)->level >= 4) {
         (void)say(look, DISK_WORD_READY, look->own, "");
     }
@@ -877,19 +877,43 @@ static void postpone_resync(struct look *look, Drover__DiskCopy *stand_in)
     }
 }
 
+/* The log may still rely on this replica. Its entry must be newer than the error, so that it voids a pending report of an earlier recovery. */
+static bool counts_despite_error(struct look *look)
+{
+    const Drover__DiskCopy *own = look->own;
+    look->plan->blocked_index = look->view->blocked_index != 0 ? look->view->blocked_index : own->changed_index;
+    return disk_copy_recovers(own) ? own->changed_index == look->plan->blocked_index : disk_copy_usable(look->disk, own->host_id);
+}
+
 /*
- * Rule: after a read error, writes continue on the peer only once the log has that replica as the only one in sync. The entry must be
- * newer than the error, so that it voids a pending report of an earlier recovery.
+ * Rule: a read error detaches the writer's replica only once the log has the other one as the only one in sync, which nothing can drop.
+ * A replica without an in-sync peer waits until the usual steps have recorded that peer, or ended the link.
  */
+static bool keep_gated(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    if (!seen->gated || seen->blocked) {
+        return false;
+    }
+    bool counts = counts_despite_error(look), writes = seen->leads && look->owner_id == look->own->host_id;
+    bool has_peer = look->other != NULL && disk_copy_usable(look->disk, look->other->host_id);
+    if (!counts || (has_peer && !writes)) { /* there, the gate's evidence is enough */
+        look->plan->open_gate = true;
+        look->plan->wake_ms = look->view->now_ms + UNBLOCK_AGAIN_MS;
+        return false;
+    }
+    return has_peer && seen->link == DISK_LINK_CONNECTED && seen->other == DISK_DATA_WHOLE && look->view->settled &&
+           say(look, DISK_WORD_READY, look->own, "");
+}
+
+/* Rule: after a read error, writes continue on the peer only once the log has that replica as the only one in sync. */
 static bool keep_blocked(struct look *look)
 {
     const Drover__DiskCopy *own = look->own;
     if (!look->seen->blocked) {
         return false;
     }
-    look->plan->blocked_index = look->view->blocked_index != 0 ? look->view->blocked_index : own->changed_index;
-    bool counts = disk_copy_recovers(own) ? own->changed_index == look->plan->blocked_index
-                                          : disk_copy_usable(look->disk, own->host_id);
+    bool counts = counts_despite_error(look);
     if (!counts || look->owner_id != own->host_id || cluster_state_view(look->state)->level < 4) {
         look->plan->unblock = true;
         look->plan->wake_ms = look->view->now_ms + UNBLOCK_AGAIN_MS;
@@ -935,7 +959,7 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
         return; /* nothing that is here without a record is touched: the state may be an old one */
     }
     look.other_host = look.other != NULL ? cluster_state_host(state, look.other->host_id) : NULL;
-    if (keep_blocked(&look) || report_detach(&look)) {
+    if (keep_gated(&look) || keep_blocked(&look) || report_detach(&look)) {
         return;
     }
     report_recovery(&look);

@@ -58,6 +58,7 @@ struct disk_seen {
     bool suspended; /* writes wait, for word that the other copy does not count */
     bool failing;   /* this host's own storage does not answer, or gives errors */
     bool blocked;   /* DRBD is detaching this replica after an error, and writes may wait for `unblock` */
+    bool gated;     /* a failed read waits for `open_gate`, or is reaching DRBD (storage/disk/read_gate.h) */
     bool no_data;   /* requests wait although the link is up: both replicas have been detached */
     enum disk_link link;
     bool two_writers; /* the link allows both sides to be primary */
@@ -107,8 +108,8 @@ struct disk_word {
 struct disk_plan {
     /* The peer's `changed_index` when it was reported out of date; 0: this host has taken part in a later resync. */
     uint64_t behind_index;
-    uint64_t blocked_index; /* this replica's `changed_index` when it was first seen `blocked`; 0: it is not */
-    bool unblock;
+    uint64_t blocked_index; /* this replica's `changed_index` when it was first seen `gated` or `blocked`; 0: it is not */
+    bool open_gate, unblock;
     bool clear_detach; /* the evidence in `disk_view.detach` is no longer needed */
     struct disk_order order; /* NONE: nothing to do now. Borrows from the state, and from `seen`. */
     struct disk_word word;

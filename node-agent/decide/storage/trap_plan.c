@@ -35,9 +35,3 @@ unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRe
     const Drover__VmRecord *vm = at >= 0 ? record->vms[at] : NULL;
     return may_serve_writer(disk, vm, seen, host_id) ? DISK_TRAP_ALL : DISK_TRAP_WRITES;
 }
-
-bool trap_plan_is_sole(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    return disk_copy_usable(disk, host_id) && disk_copy_other(disk, host_id) != NULL &&
-           !replica_detach_is_unrecorded(disk, host_id);
-}

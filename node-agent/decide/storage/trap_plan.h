@@ -3,7 +3,6 @@
 #ifndef DROVER_NODE_AGENT_DECIDE_STORAGE_TRAP_PLAN_H
 #define DROVER_NODE_AGENT_DECIDE_STORAGE_TRAP_PLAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/cluster.pb-c.h"
@@ -13,7 +12,5 @@ struct disk_seen;
 /* A set of enum disk_trap. */
 unsigned trap_plan_make(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                         const struct disk_seen *seen, uint64_t host_id);
-/* The log has only this host's replica of the two as in sync (storage/disk/read_gate.h). */
-bool trap_plan_is_sole(const Drover__DiskRecord *disk, uint64_t host_id);
 
 #endif

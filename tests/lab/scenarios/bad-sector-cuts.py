@@ -6,6 +6,7 @@ That also holds after a read error, if the host fails before DRBD's helper has s
 from __future__ import annotations
 
 import importlib
+import time
 from typing import TYPE_CHECKING, Any
 
 from lab import own_disks
@@ -60,16 +61,23 @@ def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: lis
 
 
 def read_unreported(s: Scenario, guest: Guest, owner: Host, uid: str, cut: list[Host]) -> str:
-    """As write_unreported(), but a read has detached the replica, and DRBD's helper has neither held the write nor stored evidence."""
+    """As write_unreported(), but a read has detached the replica without a quorum, and DRBD's helper has neither held the write nor stored evidence."""
     place = cuts.PLACE_MIB + 1
     s.say(f"a read on {owner.name} meets a bad sector")
     checksum = owner.run("head -c 1M /dev/urandom | tee /run/new | md5sum").out
     owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={place} oflag=direct,dsync status=none")
     owner.run(SPOIL_POOL.format(settings=drive.SETTINGS, sector=drive.find_sector(owner, uid, place)), timeout=60)
-    owner.run(NO_HELPER + drive.READ_UNREPORTED.format(uid=uid, place=place), timeout=20)
+    others = [host for host in s.lab.hosts if host is not owner]
+    for host in others:
+        host.suspend_droverd()
+    time.sleep(s.lease_s)  # without a lease, the owner proposes nothing that could be committed later
+    owner.run(NO_HELPER + drive.READ_UNREPORTED.format(uid=uid, place=place), timeout=40)
+    owner.run("dmesg | grep -q 'a failed read passes before the log has it'")
     owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
     for host in cut:
         host.power_cut()
+    for host in others:
+        host.run("pkill -CONT -x droverd")
     return checksum
 
 

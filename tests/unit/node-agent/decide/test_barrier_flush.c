@@ -109,25 +109,10 @@ static void test_errors_pass_where_data_depends_on_them(void **state)
                      DISK_TRAP_WRITES);
 }
 
-#define SOLE(...) (init(&f), __VA_ARGS__, trap_plan_is_sole(&f.disk, 1))
-
-static void test_the_only_in_sync_replica_is_marked(void **state)
-{
-    struct fixture f;
-    assert_false(SOLE((void)0));
-    assert_true(SOLE(f.other.state = DROVER__COPY_STATE__COPY_STATE_FILLING));
-    assert_true(SOLE(f.other.state = DROVER__COPY_STATE__COPY_STATE_BEHIND));
-    assert_true(SOLE(f.other.given_up = true));
-    assert_false(SOLE(f.own.given_up = true));
-    assert_false(SOLE(f.own.state = DROVER__COPY_STATE__COPY_STATE_FILLING));
-    assert_false(SOLE(f.disk.n_copies = 1));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replicas_in_sync_need_no_flush),
-        cmocka_unit_test(test_the_only_in_sync_replica_is_marked),
         cmocka_unit_test(test_a_resync_that_may_come_keeps_it),
         cmocka_unit_test(test_a_writer_of_an_older_release_keeps_it),
         cmocka_unit_test(test_errors_are_trapped_while_a_peer_could_acknowledge),

@@ -834,6 +834,76 @@ static void test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count(void
     assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
 }
 
+static struct disk_seen with_gated_read(void)
+{
+    struct disk_seen seen = writing();
+    seen.leads = seen.gated = true;
+    return seen;
+}
+
+static void test_a_read_error_detaches_nothing_until_the_log_has_it(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = with_gated_read();
+    struct disk_view view = {0};
+    run_web(world);
+    for (unsigned i = 0; i < 2; i++) { /* the second one comes before the log shows the recovery from the first */
+        struct disk_plan plan = plan_of(world, 1, &seen);
+        view.blocked_index = plan.blocked_index;
+        assert_int_equal(plan.word.kind, DISK_WORD_READY);
+        assert_int_equal(plan.word.copy_host_id, 1);
+        assert_false(plan.open_gate || plan_by(world, 1, &seen, view).open_gate);
+        assert_done(disk_world_ready(world, WEB, 1));
+        plan = plan_by(world, 1, &seen, view);
+        assert_true(plan.open_gate);
+        assert_int_equal(plan.word.kind, DISK_WORD_NONE); /* it still looks whole */
+        assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    }
+    assert_int_not_equal(disk_world_behind(world, WEB, 1, 2), 0);
+
+    const struct disk_seen detached = after_read_error();
+    assert_true(plan_by(world, 1, &detached, view).unblock);
+    seen.gated = false; /* DRBD has ignored the error */
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
+}
+
+static void test_a_read_error_waits_while_the_peer_does_not_count(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = with_gated_read(), unlinked = seen;
+    run_web(world);
+    unlinked.link = DISK_LINK_WAITS;
+    unlinked.other = DISK_DATA_UNKNOWN;
+    unlinked.suspended = true;
+    assert_false(plan_of(world, 1, &unlinked).open_gate);
+    assert_int_equal(plan_of(world, 1, &unlinked).word.kind, DISK_WORD_BEHIND);
+    assert_int_equal(plan_of(world, 1, &unlinked).word.copy_host_id, 2);
+
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_false(plan_of(world, 1, &seen).open_gate);
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_DISCONNECT);
+    unlinked.link = DISK_LINK_OFF;
+    assert_false(plan_of(world, 1, &unlinked).open_gate);
+    assert_int_equal(plan_of(world, 1, &unlinked).order.kind, DISK_ORDER_RESUME);
+
+    assert_done(disk_world_ready(world, WEB, 2));
+    seen.patient = true; /* the link of a resync that has just ended */
+    seen.pair_index = disk_world_disk(world, WEB)->pair_index;
+    assert_false(plan_of(world, 1, &seen).open_gate);
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
+}
+
+static void test_a_read_error_on_the_peer_waits_only_while_it_alone_is_in_sync(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = with_gated_read();
+    seen.leads = seen.primary = seen.held = false;
+    run_web(world);
+    assert_true(plan_of(world, 2, &seen).open_gate);
+    assert_done(disk_world_ready(world, WEB, 1));
+    assert_false(plan_of(world, 2, &seen).open_gate);
+}
+
 static void test_a_vm_is_stuck_after_read_errors_on_both_hosts(void **state)
 {
     struct disk_seen seen = detach_under_vm(*state);
@@ -1088,6 +1158,9 @@ int main(void)
         STATE_TEST(test_only_the_peer_counts_until_a_detached_replica_has_recovered),
         STATE_TEST(test_writes_wait_until_the_log_has_each_read_error),
         STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),
+        STATE_TEST(test_a_read_error_detaches_nothing_until_the_log_has_it),
+        STATE_TEST(test_a_read_error_waits_while_the_peer_does_not_count),
+        STATE_TEST(test_a_read_error_on_the_peer_waits_only_while_it_alone_is_in_sync),
         STATE_TEST(test_a_vm_is_stuck_after_read_errors_on_both_hosts),
         STATE_TEST(test_an_invalidated_replica_of_an_idle_disk_is_reported),
         STATE_TEST(test_a_suspended_disk_with_both_replicas_is_disconnected_first),
