@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/time.h>
 #include <time.h>
@@ -12,10 +13,13 @@
 
 #include "base/cleanup.h"
 #include "base/device_map.h"
+#include "base/file.h"
 #include "storage/name.h"
 
-#define LOOK_US  500u
-#define AGAIN_MS 50u /* a signal may come just before a call that it is to end */
+#define LOOK_US    500u
+#define AGAIN_MS   50u /* a signal may come just before a call that it is to end */
+#define IDLE_US    50000u
+#define IDLE_LOOKS 4u /* for the suspend to begin, and for the peer to acknowledge the last barrier */
 
 uint64_t disk_pause_now_ms(void)
 {
@@ -105,4 +109,43 @@ void disk_pause_recover(const char *folder, const char *disk_uid)
     if (lock >= 0) {
         disk_pause_release(folder, disk_uid);
     }
+}
+
+static int suspend(const void *device)
+{
+    return device_map_suspend(device) != 0;
+}
+
+static bool has_writes(const struct device_map_info *device)
+{
+    char text[64];
+    const struct storage_name path = name_format("/sys/dev/block/%u:%u/inflight", device->major, device->minor);
+    const char *writes = file_read_line(path.text, text, sizeof(text)) ? strrchr(text, ' ') : NULL;
+    return writes == NULL || strcmp(writes, " 0") != 0;
+}
+
+/* A suspend holds new requests from its start, but returns only after the reads. So a child waits in it. */
+int disk_pause_writes(const char *device, uint64_t until_ms, struct process_handle *ret_pause)
+{
+    struct device_map_info info;
+    const struct process_command command = {.function = suspend, .context = device, .death_signal = SIGKILL};
+    int error = device_map_info(device, &info);
+    error = error != 0 ? error : process_spawn(&command, ret_pause);
+    for (unsigned idle = 0; error == 0 && idle < IDLE_LOOKS;) {
+        (void)usleep(IDLE_US); /* woken early: looked early */
+        idle = has_writes(&info) ? 0 : idle + 1;
+        error = idle == 0 && disk_pause_now_ms() >= until_ms ? -ETIMEDOUT : 0;
+    }
+    return error;
+}
+
+int disk_pause_end_writes(const char *device, struct process_handle *pause)
+{
+    if (pause->pid == 0) {
+        return 0;
+    }
+    process_kill(pause, SIGKILL);
+    (void)process_wait(pause, 0); /* either result is fine */
+    process_close(pause);
+    return device_map_resume(device); /* the suspend may have completed */
 }

@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "base/process.h"
+
 /*
  * Locks out the disk's commands, which might resume its writes. Returns a descriptor that holds the lock, or -EBUSY at
  * `until_ms` of disk_pause_now_ms().
@@ -24,5 +26,11 @@ int disk_pause_hold(const char *folder, const char *disk_uid);
 void disk_pause_release(const char *folder, const char *disk_uid);
 /* Ends the hold of a process that was killed. */
 void disk_pause_recover(const char *folder, const char *disk_uid);
+/*
+ * For a device whose reads cannot end: holds its new requests, and waits for its writes in flight, until `until_ms` at most.
+ * Call disk_pause_end_writes() also after a failure.
+ */
+int disk_pause_writes(const char *device, uint64_t until_ms, struct process_handle *ret_pause);
+int disk_pause_end_writes(const char *device, struct process_handle *pause);
 
 #endif

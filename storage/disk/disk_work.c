@@ -845,9 +845,15 @@ static int end_link(struct step *step, const struct drbd_device *device, bool yi
     bool writes = is_live(step) && step->state.primary, has_lock = step->order->kind != DISK_ORDER_DISCONNECT;
     CLEANUP(cleanup_fd)
     int lock = writes && !has_lock ? disk_pause_lock(step->work->folder, step->order->uid, disk_pause_now_ms() + QUIET_TRY_MS) : -1;
-    bool stands = writes && (has_lock || lock >= 0) && make_quiet(step, until_ms, QUIET_TRY_MS);
+    const char *top = step->names.resource.text;
+    bool pauses = writes && (has_lock || lock >= 0);
+    bool stands = pauses && !read_gate_holds(step->order->uid) && make_quiet(step, until_ms, QUIET_TRY_MS);
+    struct process_handle pause = {0};
+    if (pauses && !stands && is_live(step) && read_gate_holds(step->order->uid)) { /* the gate waits for the end of this link */
+        (void)disk_pause_writes(top, disk_pause_now_ms() + QUIET_TRY_MS, &pause); /* else it ends all the same */
+    }
     int error = drbd_disconnect(&step->control, device, true);
-    int resumed = stands ? device_map_resume(step->names.resource.text) : 0;
+    int resumed = stands ? device_map_resume(top) : disk_pause_end_writes(top, &pause);
     return error != 0 ? error : resumed;
 }
 

@@ -27,7 +27,7 @@
 #define DRAIN_MS 10000u  /* for the reads in flight, at a resize */
 #define OPEN_US  200000u /* for a kernel thread to fail the queued reads; otherwise they are retried */
 #define LOOK_US  100000u
-#define LOG_MS   20000u  /* for the log */
+#define LOG_MS   20000u /* for the log */
 
 #define GATE        "-gate"
 #define RAID        "-gateraid"
@@ -145,7 +145,8 @@ static bool needs_note(uint32_t minor)
 int read_gate_prepare(void)
 {
     if (marks == NULL) {
-        void *memory = mmap(NULL, LIMIT_DISKS * sizeof(*marks), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        void *memory =
+            mmap(NULL, LIMIT_DISKS * sizeof(*marks), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         if (memory == MAP_FAILED) {
             return -errno;
         }
@@ -166,13 +167,15 @@ void read_gate_allow(uint32_t minor)
 {
     unsigned char waits = MARK_WAITS;
     if (read_gate_is_marked(minor)) {
-        (void)atomic_compare_exchange_strong(&marks[minor - DISK_MINOR_FIRST], &waits, MARK_OPENS); /* else it is open already */
+        (void)atomic_compare_exchange_strong(&marks[minor - DISK_MINOR_FIRST], &waits,
+                                             MARK_OPENS); /* else it is open already */
     }
 }
 
 /*
  * The peer could acknowledge a write alone. Once it was complete, it could also do so after a reconnect. While the writes are
  * suspended for a lost peer, the next attach would crash the kernel: __req_mod() restarts those that have completed.
+ * A detach just before they resume would also fail them.
  */
 static bool is_at_risk(uint32_t minor, bool began)
 {
@@ -201,7 +204,8 @@ static bool waits_for_log(struct release *release, uint32_t minor)
     if (now_ms < release->until_ms[slot]) {
         return true;
     }
-    const struct storage_name line = name_format("<3>drover: drbd%" PRIu32 ": a failed read passes before the log has it\n", minor);
+    const struct storage_name line =
+        name_format("<3>drover: drbd%" PRIu32 ": a failed read passes before the log has it\n", minor);
     (void)file_write_text("/dev/kmsg", line.text); /* nothing depends on it */
     return false;
 }
@@ -226,6 +230,11 @@ static bool holds_reads(const char *name)
     char text[2 * ERROR_TRAP_TABLE_SIZE];
     return error_trap_path_has_failed(name) && device_map_parameters(name, text, sizeof(text)) == 0 &&
            strstr(text, "queue_if_no_path") != NULL; /* else a command has opened it, and closes it */
+}
+
+bool read_gate_holds(const char *disk_uid)
+{
+    return read_gate_exists(disk_uid) && holds_reads(name_of_layer(disk_uid, GATE).text);
 }
 
 static void open_if_holding(void *owner, const char *name)

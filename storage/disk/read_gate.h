@@ -25,6 +25,7 @@ int read_gate_remove(const char *disk_uid);
 /* The data layer: `low` from that offset on, with the gate if there is one. The result borrows `text`. */
 struct device_map_table read_gate_data_table(const char *disk_uid, const struct device_map_info *low,
                                              uint64_t offset_bytes, char text[ERROR_TRAP_TABLE_SIZE]);
+bool read_gate_holds(const char *disk_uid);
 /* Without `holds`, failed reads pass at once. */
 void read_gate_set(const char *disk_uid, bool holds);
 /* Fails the reads that wait in this host's gates. It waits for no pool, and not for DRBD, whose commands may wait for those reads. */

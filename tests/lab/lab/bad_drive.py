@@ -46,6 +46,27 @@ class BadDrive:
         self.s.say(f"{host.name} cannot read the block at {place} MiB")
         host.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {drive.SETTINGS}/opts")
 
+    def start_read(self, place: int) -> None:
+        """Returns a while after it has met the bad sector."""
+        self.host.run(f"""dmesg --clear; rm -f /run/read
+            dd if={self.device} of=/run/read bs=4k skip={place * 256} count=1 iflag=direct >/dev/null 2>&1 &
+            until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1.5""", timeout=30)
+
+    def read_without_quorum(self, place: int, first: str = "true") -> None:
+        """The error must wait for the log. The host runs `first` once the quorum is gone."""
+        others = (self.peer, self.third)
+        try:
+            for host in others:
+                host.suspend_droverd()
+            self.host.run(first, timeout=60)
+            self.start_read(place)
+            self.s.check_safety("Failed" not in self.host.run("dmesg | grep 'disk( '", check=False).out, "the replica was detached before the log knew")
+        finally:
+            for host in others:
+                host.run("pkill -CONT -x droverd")
+        said = self.host.run("until [ -s /run/read ]; do sleep 0.1; done; head -n 1 /run/read", timeout=60).out
+        self.s.check_safety(said == f"{place}\n", f"the read returns {said!r}")
+
     def check_guest_reads(self, place: int, text: str = "", sector: int = 0) -> None:
         with contextlib.closing(records.Client(self.guest.address, 120)) as client:
             said = client.call(f"READ {place * 2048 + sector}")

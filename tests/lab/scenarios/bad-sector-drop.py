@@ -16,31 +16,30 @@ if TYPE_CHECKING:
 COVERS = ("storage/disk", "node-agent/storage", "node-agent/decide/storage")
 FRESH = SPOILS = LONG = True
 MEMORY_MIB = bad_drive.MEMORY_MIB
-PLACE, WRITTEN, WRITERS = 40, 44, 4
+PLACE, WRITTEN, WRITERS = 40, 48, 4  # a verification blocks the writes to its 16 MiB
 # Each writer fills its own MiB with the number of its round, and notes the last round that was acknowledged.
 WRITE = """for writer in $(seq 0 {last}); do
     (round=0
      until [ -e /run/stop ]; do
-        yes $((round += 1)) | dd of={device} bs=4k seek=$((({place} + writer) * 256)) count=256 iflag=fullblock oflag=direct,dsync || exit
+        round=$((round + 1))
+        yes $round | dd of={device} bs=4k seek=$((({place} + writer) * 256)) count=256 iflag=fullblock oflag=direct,dsync || exit
         echo $round > /run/round-$writer
      done; touch /run/ended-$writer) >/dev/null 2>&1 &
 done"""
 
 
-def start_read(drive: bad_drive.BadDrive, place: int) -> None:
-    """Returns a while after it has failed."""
-    drive.host.run(f"""dmesg --clear; rm -f /run/read
-        dd if={drive.device} of=/run/read bs=4k skip={place * 256} count=1 iflag=direct >/dev/null 2>&1 &
-        until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1.5""", timeout=30)
-
-
-def read_beside_drop(drive: bad_drive.BadDrive) -> None:
+def read_beside_drop(drive: bad_drive.BadDrive, verifies: bool) -> None:
     s, owner = drive.s, drive.host
     owner.run(WRITE.format(device=drive.device, place=WRITTEN, last=WRITERS - 1))
     drive.spoil(PLACE + 1)
     owner.suspend_droverd()
     try:
-        start_read(drive, PLACE + 1)
+        if verifies:  # first, because its start would wait for the other read
+            owner.run(f"""dmesg --clear; drbdsetup verify 10000 --start={PLACE * 2048} --stop={(PLACE + 2) * 2048}
+                until dmesg | grep -q 'critical medium error'; do sleep 0.1; done
+                dd if={drive.device} of=/dev/null bs=4k skip={PLACE * 256} count=1 iflag=direct >/dev/null 2>&1 &""", timeout=30)
+        else:
+            drive.start_read(PLACE + 1)
         drive.third.run(f"for try in 1 2 3 4 5; do drover disk replicas {bad_drive.NAME} 1 && exit; sleep 1; done; exit 1", timeout=60)
     finally:
         owner.run("pkill -CONT -x droverd")
@@ -58,31 +57,25 @@ def read_beside_drop(drive: bad_drive.BadDrive) -> None:
         s.check_safety(owner.run(read, check=False, timeout=60).status == 0, "an acknowledged write is lost")
 
 
-def read_without_quorum(drive: bad_drive.BadDrive) -> None:
-    s, owner, others = drive.s, drive.host, (drive.peer, drive.third)
+def read_beside_peer(drive: bad_drive.BadDrive) -> None:
+    owner = drive.host
     drive.spoil(PLACE)
-    try:
-        for host in others:
-            host.suspend_droverd()
-        start_read(drive, PLACE)
-        s.check_safety("Failed" not in owner.run("dmesg | grep 'disk( '", check=False).out, "the replica was detached before the log knew")
-    finally:
-        for host in others:
-            host.run("pkill -CONT -x droverd")
-    said = owner.run("until [ -s /run/read ]; do sleep 0.1; done; head -n 1 /run/read", timeout=60).out
-    s.check_safety(said == f"{PLACE}\n", f"the read returns {said!r}")
+    drive.read_without_quorum(PLACE)
     drive.wait("the bad sector is reported", lambda _: bool(drive.events("disk.unreadable")))
     drive.wait_readable(owner, PLACE)
     drive.wait_states({owner: "current", drive.peer: "current"})
 
 
-def run(s: Scenario) -> None:
+def run(s: Scenario, verifies: bool = False) -> None:
     drive = bad_drive.BadDrive(s)
     s.cluster.prefer(drive.third)
     for place in (PLACE, PLACE + 1):
         drive.write(place)
-    read_without_quorum(drive)
-    read_beside_drop(drive)
+    if not verifies:
+        read_beside_peer(drive)
+    read_beside_drop(drive, verifies)
+    s.cluster.ask("disk", "replicas", bad_drive.NAME, "2")
+    drive.wait("both replicas are in sync", lambda disk: len(replica_moves.in_sync(disk)) == 2)
     s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")
     replica_moves.check_records(s, drive.guest)
     s.check_no_resets()

@@ -126,7 +126,7 @@ def wait_repaired(drive: bad_drive.BadDrive, victim: Host, place: int) -> None:
 
 def read_after_resync(drive: bad_drive.BadDrive, place: int) -> None:
     """The log still has the owner's replica as the only one in sync, so no evidence could put it out of date."""
-    s, owner, others = drive.s, drive.host, (drive.peer, drive.third)
+    s, owner = drive.s, drive.host
     s.say("a read fails just after a resync, without a quorum")
     s.cluster.ask("cluster", "set", "fill-limit", "1M")
     drive.first_event = s.cluster.last_event()
@@ -135,19 +135,7 @@ def read_after_resync(drive: bad_drive.BadDrive, place: int) -> None:
     drive.spoil(place)
     drive.peer.link_restore()
     owner.run("until grep -q SyncSource /proc/drbd; do sleep 0.1; done", timeout=90)
-    try:
-        for host in others:
-            host.suspend_droverd()
-        s.check("SyncSource" in owner.run("cat /proc/drbd").out, "the resync ended too early")
-        owner.run(f"""dmesg --clear; until grep -q ds:UpToDate/UpToDate /proc/drbd; do sleep 0.1; done
-            dd if={drive.device} of=/run/read bs=4k skip={place * 256} count=1 iflag=direct >/dev/null 2>&1 &
-            until dmesg | grep -q 'critical medium error'; do sleep 0.1; done; sleep 1.5""", timeout=60)
-        s.check_safety("Failed" not in owner.run("dmesg | grep 'disk( '", check=False).out, "the only in-sync replica was detached")
-    finally:
-        for host in others:
-            host.run("pkill -CONT -x droverd")
-    said = owner.run("until [ -s /run/read ]; do sleep 0.1; done; head -n 1 /run/read", timeout=60).out
-    s.check_safety(said == f"{place}\n", f"the read returns {said!r}")
+    drive.read_without_quorum(place, "grep -q SyncSource /proc/drbd && until grep -q ds:UpToDate/UpToDate /proc/drbd; do sleep 0.1; done")
     s.cluster.ask("cluster", "set", "fill-limit", "none")
     wait_repaired(drive, owner, place)
 
