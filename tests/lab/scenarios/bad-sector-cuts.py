@@ -69,7 +69,7 @@ def read_unreported(s: Scenario, guest: Guest, owner: Host, uid: str, cut: list[
     owner.run(SPOIL_POOL.format(settings=drive.SETTINGS, sector=drive.find_sector(owner, uid, place)), timeout=60)
     others = [host for host in s.lab.hosts if host is not owner]
     for host in others:
-        host.suspend_droverd()
+        host.run("systemctl stop droverd")  # systemd would restart a suspended one before the gate's limit
     time.sleep(s.lease_s)  # without a lease, the owner proposes nothing that could be committed later
     owner.run(NO_HELPER + drive.READ_UNREPORTED.format(uid=uid, place=place), timeout=40)
     owner.run("dmesg | grep -q 'a failed read passes before the log has it'")
@@ -77,7 +77,7 @@ def read_unreported(s: Scenario, guest: Guest, owner: Host, uid: str, cut: list[
     for host in cut:
         host.power_cut()
     for host in others:
-        host.run("pkill -CONT -x droverd")
+        host.run("systemctl start --no-block droverd")
     return checksum
 
 

@@ -18,11 +18,12 @@ FRESH = SPOILS = LONG = True
 MEMORY_MIB = bad_drive.MEMORY_MIB
 PLACE, WRITTEN, WRITERS = 40, 48, 4  # a verification blocks the writes to its 16 MiB
 # Each writer fills its own MiB with the number of its round, and notes the last round that was acknowledged.
+# Like a VM, it sends no flushes, which DRBD can lose at a detach.
 WRITE = """for writer in $(seq 0 {last}); do
     (round=0
      until [ -e /run/stop ]; do
         round=$((round + 1))
-        yes $round | dd of={device} bs=4k seek=$((({place} + writer) * 256)) count=256 iflag=fullblock oflag=direct,dsync || exit
+        yes $round | dd of={device} bs=4k seek=$((({place} + writer) * 256)) count=256 iflag=fullblock oflag=direct || exit
         echo $round > /run/round-$writer
      done; touch /run/ended-$writer) >/dev/null 2>&1 &
 done"""
