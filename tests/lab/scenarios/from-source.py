@@ -19,6 +19,7 @@ CLUSTER = False
 LONG = True
 HOSTS = 2
 SOURCES = ("clone", "archive")
+PANIC_ON_OOPS = "/proc/sys/kernel/panic_on_oops"
 # The second build finds the first one's objects in ccache. install-strip saves the hosts' memory.
 BUILD = """
 export CCACHE_BASEDIR="$1" CCACHE_NOHASHDIR=1 PATH="/usr/lib/ccache:$PATH"
@@ -66,6 +67,10 @@ def run(s: scenario.Scenario) -> None:
     for host, source in zip(s.lab.hosts, SOURCES, strict=True):
         host.put(f"{builds()}/{source}.tar", "/run/drover.tar")
         host.run(INSTALL, timeout=180)
+        s.check(host.run(f"cat {PANIC_ON_OOPS}").out == "1\n", "the host would continue after a kernel oops")
+    said = s.lab.hosts[0].run(f"""mkdir -p /etc/sysctl.d; echo 'kernel.panic_on_oops = 0' > /etc/sysctl.d/own.conf; echo 0 > {PANIC_ON_OOPS}
+        systemctl restart droverd; cat {PANIC_ON_OOPS}""", timeout=120).out
+    s.check(said == "0\n", "the administrator's setting is overridden")
     guest = bare_hosts.first_migration(s)
     bare_hosts.migrate(s, guest)
     s.check_records(guest)
