@@ -28,13 +28,14 @@
 #define OPEN_US  200000u /* for a kernel thread to fail the queued reads; otherwise they are retried */
 #define LOOK_US  100000u
 #define LOG_MS   20000u /* for the log */
+#define JOB_MS   45000u /* a job is killed after a minute, which could leave a gate open */
 
 #define GATE        "-gate"
 #define RAID        "-gateraid"
 #define UUID_PREFIX "DROVER-GATE-" /* then the UID and DRBD's minor, because DRBD may be too busy to tell that */
 #define UUID_SIZE   129u
 
-enum mark { MARK_NONE, MARK_WAITS, MARK_OPENS };
+enum mark { MARK_NONE, MARK_WAITS, MARK_EXTENDED, MARK_OPENS };
 
 /* One enum mark for each slot, shared between droverd and its job. */
 static atomic_uchar *marks;
@@ -163,13 +164,25 @@ bool read_gate_is_marked(uint32_t minor)
     return marks != NULL && minor - DISK_MINOR_FIRST < LIMIT_DISKS && marks[minor - DISK_MINOR_FIRST] != MARK_NONE;
 }
 
+static bool change_mark(uint32_t minor, unsigned char from, unsigned char to)
+{
+    return atomic_compare_exchange_strong(&marks[minor - DISK_MINOR_FIRST], &from, to);
+}
+
 void read_gate_allow(uint32_t minor)
 {
-    unsigned char waits = MARK_WAITS;
-    if (read_gate_is_marked(minor)) {
-        (void)atomic_compare_exchange_strong(&marks[minor - DISK_MINOR_FIRST], &waits,
-                                             MARK_OPENS); /* else it is open already */
+    if (read_gate_is_marked(minor) && !change_mark(minor, MARK_EXTENDED, MARK_OPENS)) {
+        (void)change_mark(minor, MARK_WAITS, MARK_OPENS); /* else it is open already */
     }
+}
+
+bool read_gate_extend(void)
+{
+    bool waits = false;
+    for (uint32_t slot = 0; marks != NULL && slot < LIMIT_DISKS; slot++) {
+        waits |= marks[slot] == MARK_WAITS && change_mark(DISK_MINOR_FIRST + slot, MARK_WAITS, MARK_EXTENDED);
+    }
+    return waits;
 }
 
 /*
@@ -189,6 +202,13 @@ static bool is_at_risk(uint32_t minor, bool began)
     return state.peer_disk == DRBD_DISK_UP_TO_DATE && (state.primary || state.peer_primary);
 }
 
+/* Without the link, this host may be fenced, and its VM must be able to end. */
+static bool is_connected(uint32_t minor)
+{
+    struct drbd_state state;
+    return is_attached(minor, &state) && state.link == DRBD_LINK_CONNECTED;
+}
+
 static bool waits_for_log(struct release *release, uint32_t minor)
 {
     uint32_t slot = minor - DISK_MINOR_FIRST;
@@ -197,9 +217,8 @@ static bool waits_for_log(struct release *release, uint32_t minor)
     if (marks[slot] == MARK_OPENS || !is_at_risk(minor, began)) {
         return false;
     }
-    if (!began) {
+    if (change_mark(minor, began ? MARK_EXTENDED : MARK_NONE, MARK_WAITS) && (!began || is_connected(minor))) {
         release->until_ms[slot] = now_ms + LOG_MS;
-        marks[slot] = MARK_WAITS;
     }
     if (now_ms < release->until_ms[slot]) {
         return true;
@@ -313,7 +332,9 @@ static void close_gates(struct release *release)
 
 int read_gate_release(const char *folder)
 {
-    static struct release release; /* this process does nothing else */
+    static struct release release;  /* this process does nothing else */
+    const pid_t parent = getppid(); /* another droverd cannot reach this job's marks */
+    const uint64_t until_ms = disk_pause_now_ms() + JOB_MS;
     release.folder = folder;
     for (;;) {
         int error = device_map_each("drover-", open_if_holding, &release);
@@ -322,5 +343,8 @@ int read_gate_release(const char *folder)
             return error;
         }
         (void)usleep(LOOK_US); /* woken early: looked early */
+        if (getppid() != parent || disk_pause_now_ms() >= until_ms) {
+            return -EAGAIN;
+        }
     }
 }

@@ -28,13 +28,18 @@ struct device_map_table read_gate_data_table(const char *disk_uid, const struct 
 bool read_gate_holds(const char *disk_uid);
 /* Without `holds`, failed reads pass at once. */
 void read_gate_set(const char *disk_uid, bool holds);
-/* Fails the reads that wait in this host's gates. It waits for no pool, and not for DRBD, whose commands may wait for those reads. */
+/*
+ * Fails the reads that wait in this host's gates. It waits for no pool, and not for DRBD, whose commands may wait for those reads.
+ * -EAGAIN: some still wait, for the next job.
+ */
 int read_gate_release(const char *folder);
 
-/* These three are for droverd's loop, and never wait. The first precedes each job that calls read_gate_release(). */
+/* These four are for droverd's loop, and never wait. The first precedes each job that calls read_gate_release(). */
 int read_gate_prepare(void);
 /* A failed read waits for read_gate_allow(), or is passing. Call it before reading DRBD's state, which then shows the detach. */
 bool read_gate_is_marked(uint32_t minor);
 void read_gate_allow(uint32_t minor);
+/* Restarts the time limit of each waiting read whose replica is connected. False: none needed that. */
+bool read_gate_extend(void);
 
 #endif

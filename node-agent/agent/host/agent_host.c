@@ -788,6 +788,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     wait_ms = agent_turn_sooner(wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
     disown_stuck_vmms(host);
+    agent_disks_note_leader(host->disks, agent_raft_leader(host->config.raft, NULL) != 0);
     wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
     wait_ms = agent_turn_sooner(wait_ms, look_after_shared(host, settled));
     if (agent_disks_want_lease(host->disks)) {

@@ -47,6 +47,7 @@
 #include "node-agent/storage/detach_evidence.h"
 #include "node-agent/storage/disk_engine.h"
 #include "storage/disk/disk_task.h"
+#include "storage/disk/read_gate.h"
 #include "storage/io_stall.h"
 
 #define BACKOFF_DOUBLINGS 5u
@@ -162,6 +163,7 @@ struct agent_disks {
     bool changed;           /* the engine has something new */
     uint64_t looked_index;  /* the log as of the last look */
     bool looked_settled;
+    bool told_gates; /* the log file says that reads wait for a quorum */
     uint64_t lease_deadline_ms, lease_again_ms;
     bool awaits_lease, wants_lease; /* a disk is `unanswered`; a request is due */
     uint64_t wake_ms;
@@ -1383,6 +1385,16 @@ static void look_at_part(struct agent_disks *disks, struct part *part, bool sett
         } else {
             look_without_pool(disks, entry, disk, settled, now_ms);
         }
+    }
+}
+
+void agent_disks_note_leader(struct agent_disks *disks, bool has_leader)
+{
+    if (has_leader) {
+        disks->told_gates = false;
+    } else if (read_gate_extend() && !disks->told_gates) {
+        disks->told_gates = true;
+        log_warn(disks->context->log, "a replica has a read error, so its disk's reads wait for a quorum: start or reconnect the other hosts");
     }
 }
 

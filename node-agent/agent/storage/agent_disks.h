@@ -27,6 +27,8 @@ void agent_disks_set_shared(struct agent_disks *disks, struct agent_shared *shar
 int agent_disks_start(struct agent_disks *disks, struct error *err);
 /* `settled`: as in disk_view. ms until it wants to be called again. */
 uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t lease_deadline_ms);
+/* At each tick. Without a leader, the log cannot get a read error, and DRBD's helper would hold the writes only for a limited time. */
+void agent_disks_note_leader(struct agent_disks *disks, bool has_leader);
 /* After a tick: writes wait for a new lease, which should be requested at once. */
 bool agent_disks_want_lease(const struct agent_disks *disks);
 /* The VMs here that have waited long for this host's storage, and would not on another host; one id for each such disk. Fills at

@@ -29,9 +29,24 @@ WRITE = """for writer in $(seq 0 {last}); do
 done"""
 
 
+def start_writers(drive: bad_drive.BadDrive) -> None:
+    drive.host.run(WRITE.format(device=drive.device, place=WRITTEN, last=WRITERS - 1))
+
+
+def end_writers(drive: bad_drive.BadDrive) -> None:
+    """Also mends the drive, and checks what they have written."""
+    s, owner = drive.s, drive.host
+    owner.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts; touch /run/stop")
+    for writer in range(WRITERS):
+        owner.run(f"until [ -e /run/ended-{writer} ]; do sleep 0.2; done", timeout=120)
+        owner.run(f"yes $(cat /run/round-{writer}) | head -c 1M > /run/wanted")
+        read = f"dd if={drive.device} bs=1M skip={WRITTEN + writer} count=1 iflag=direct status=none | cmp - /run/wanted"
+        s.check_safety(owner.run(read, check=False, timeout=60).status == 0, "an acknowledged write is lost")
+
+
 def read_beside_drop(drive: bad_drive.BadDrive, verifies: bool) -> None:
     s, owner = drive.s, drive.host
-    owner.run(WRITE.format(device=drive.device, place=WRITTEN, last=WRITERS - 1))
+    start_writers(drive)
     drive.spoil(PLACE + 1)
     owner.suspend_droverd()
     try:
@@ -50,12 +65,7 @@ def read_beside_drop(drive: bad_drive.BadDrive, verifies: bool) -> None:
     s.check_safety(re.search("Oops|BUG:", log) is None, f"the kernel has crashed: {log}")
     s.check_safety("pdsk( UpToDate -> " in log.partition("disk( UpToDate -> Failed")[0], f"the replica was detached beside its peer: {log}")
     s.check("passes before the log has it" not in log, "the read waited until its limit")
-    owner.run(f"echo 0 > {bad_drive.drive.SETTINGS}/opts; touch /run/stop")
-    for writer in range(WRITERS):
-        owner.run(f"until [ -e /run/ended-{writer} ]; do sleep 0.2; done", timeout=120)
-        owner.run(f"yes $(cat /run/round-{writer}) | head -c 1M > /run/wanted")
-        read = f"dd if={drive.device} bs=1M skip={WRITTEN + writer} count=1 iflag=direct status=none | cmp - /run/wanted"
-        s.check_safety(owner.run(read, check=False, timeout=60).status == 0, "an acknowledged write is lost")
+    end_writers(drive)
 
 
 def read_beside_peer(drive: bad_drive.BadDrive) -> None:
