@@ -52,6 +52,7 @@
 
 #define BACKOFF_DOUBLINGS 5u
 #define POOL_LOOK_MS      10000u
+#define ELECTION_MS       10000u /* a host that knows no leader for longer has no quorum */
 #define WAITING_LOOK_MS   2000u
 #define TOLD_MS           5000u /* for the cluster to learn of a changed pool */
 #define APART_LOOK_MS     1000u
@@ -163,7 +164,8 @@ struct agent_disks {
     bool changed;           /* the engine has something new */
     uint64_t looked_index;  /* the log as of the last look */
     bool looked_settled;
-    bool told_gates; /* the log file says that reads wait for a quorum */
+    uint64_t leaderless_ms; /* since when this host knows no leader; 0: it knows one */
+    bool told_gates;        /* the log file says that reads wait for a quorum */
     uint64_t lease_deadline_ms, lease_again_ms;
     bool awaits_lease, wants_lease; /* a disk is `unanswered`; a request is due */
     uint64_t wake_ms;
@@ -1390,9 +1392,11 @@ static void look_at_part(struct agent_disks *disks, struct part *part, bool sett
 
 void agent_disks_note_leader(struct agent_disks *disks, bool has_leader)
 {
+    uint64_t now_ms = clock_now_ms();
+    since(&disks->leaderless_ms, !has_leader, now_ms);
     if (has_leader) {
         disks->told_gates = false;
-    } else if (read_gate_extend() && !disks->told_gates) {
+    } else if (read_gate_extend() && !disks->told_gates && is_since(disks->leaderless_ms, now_ms, ELECTION_MS)) {
         disks->told_gates = true;
         log_warn(disks->context->log, "a replica has a read error, so its disk's reads wait for a quorum: start or reconnect the other hosts");
     }

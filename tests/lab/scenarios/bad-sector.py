@@ -106,6 +106,7 @@ def read_bad_without_agent(s: Scenario, victim: Host, uid: str) -> None:
         for n in $(seq {SOUND_READS}); do {read} skip=$(({PLACE_MIB * 256} + n)) of=/run/read.$n & done
         drbdsetup disk-options 10000 --c-max-rate=50M &
         sleep 0.5; systemctl start droverd; wait""", timeout=60)
+    s.check("wait for a quorum" not in victim.run("journalctl -u droverd").out, "droverd reports a quorum loss at its start")
     found = victim.run(f"cat $(seq -f /run/read.%g 0 {SOUND_READS}) | cmp -n {4096 * (SOUND_READS + 1)} - /run/was", check=False)
     s.check_safety(found.status == 0, f"the guest reads something else: {found.out}{found.err}")
     s.check(f"suspected IO error sector {place * 2048}\n" in victim.run("dmesg").out, "the repair does not learn the bad offset")
@@ -159,6 +160,9 @@ def run(s: Scenario) -> None:
         time.sleep(1)
     s.figure("mended_s", time.monotonic() - began)
     victim.run("while [ -e /var/lib/drover/disks/minor-10000.failed ]; do sleep 0.5; done", timeout=30)
+    s.check(guest.writer.connections == 1, "the repair has stalled the VM's writer")
+    guest.writer.patience_s = 60  # the disk now waits for droverd's start, whose scan alone takes an emulated host 10 s
+    s.check(guest.writer.wait_count(2, 60), "the VM takes no records")
     read_bad_without_agent(s, victim, found["uid"])
     own_disks.wait_copies(s, guest, 90)
     s.check(guest.writer.wait_count(20, 60), "the VM takes no records")
