@@ -44,11 +44,13 @@ def case_a_host_that_is_cut_off_says_why(c: Cluster) -> None:
         one, two = servers
         for server in servers:
             server.start("--address", server.ip)
+            server.sh("ip link set eth0 gso_max_segs 1")  # a veth passes unsegmented TCP packets of any size
         together(servers)
         until("it knows which packets pass", lambda: knows(one, two), 60)
         run("ip", "link", "set", "card2", "mtu", "1000")
         restart(one)
         until("it says so itself", lambda: "no longer reach 's2'" in one.status()["notice"], 60)
+        need(not one.status()["leader"], "it is not cut off")
 
 
 CASES = [case_large_packets_are_missed_after_a_restart, case_a_host_that_is_cut_off_says_why]
