@@ -60,7 +60,7 @@ def create(lab):
     words, address = drover.create_words(VM, 1, more=f"{drover.QUICKER} nokaslr mitigations=off")
     words[words.index("--disk") + 1] = own_disks.SIZE
     show(lab.hosts[0], *words)
-    status = records.wait_answer(address, 120)
+    status = records.wait_answer(address, records.BOOT_S)
     if not status:
         raise LabError(f"the server in the VM does not respond at {address}")
     tell(f"   its server responds at {address}: {status['cpus']} vCPUs, up for {status['uptime_ms'] / 1000:.1f} s")
@@ -107,7 +107,7 @@ def wait_elsewhere(whole, writer, lost, fault):
     vm = whole.wait_vm(VM, lambda vm: vm["host"] != lost.name, 6 * whole.lease_s + 60)
     tell(f"   {VM} runs on {vm['host']}, {time.monotonic() - fault:.1f} s after the fault "
          f"(lease: {whole.lease_s:g} s)")
-    if not writer.wait_count(20, 90):
+    if not writer.wait_count(20, records.BOOT_S):
         raise LabError("the VM accepts no records after the failover")
     tell(f"   its server responds again {writer.first_after(fault + 1) - fault:.1f} s after the fault")
 

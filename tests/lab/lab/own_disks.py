@@ -32,7 +32,7 @@ def create_vm(s: Scenario, name: str = "own", number: int = 9, size: str = SIZE,
     s.say(f"drover vm create {name} --disk {size} …")
     s.cluster.ask(*words, *options)
     s.figure("create_to_running_s", time.monotonic() - began)
-    s.check(records.wait_answer(address, 120) is not None, f"the server in {name} does not answer")
+    s.check(records.wait_answer(address, records.BOOT_S) is not None, f"the server in {name} does not answer")
     guest = Guest(s, name, address, os.path.join(s.lab.run.disks, f"{name}.read"), is_replicated=True)
     s.guests.append(guest)
     s.check(guest.writer.wait_count(20, 60), "20 records are not written")

@@ -16,6 +16,8 @@ PORT = 7000
 
 
 PATIENCE_S = 10  # an answer may be this late before a connection is given up
+# A guest that has not booted by then hangs. In an emulated host it takes 20 s, and has taken 140 s on a machine that others kept busy.
+BOOT_S = 300
 
 
 class Client:

@@ -100,8 +100,8 @@ class Scenario:
         self.cluster.ask(*words)
         self.cluster.wait_vm(name, lambda vm: True, 60)
         self.figure("create_to_running_s", time.monotonic() - began)
-        status = records.wait_answer(address, 90)
-        self.check(status is not None, f"the server in {name} does not answer within 90 s")
+        status = records.wait_answer(address, records.BOOT_S)
+        self.check(status is not None, f"the server in {name} does not answer")
         self.figure("create_to_answer_s", time.monotonic() - began)
         self.check(status["cpus"] == cpus, f"the guest sees {status['cpus']} of {cpus} processors")
         guest = Guest(self, name, address, self.lab.shared_disk(number - 1))
@@ -115,7 +115,7 @@ class Scenario:
         vm = self.cluster.wait_vm(guest.name, lambda vm: vm["host"] != old_host.name,
                                   timeout_leases * self.lease_s + 60)
         running_s = time.monotonic() - fault
-        self.check(guest.writer.wait_count(5, 90), "the restarted VM takes no records")
+        self.check(guest.writer.wait_count(5, records.BOOT_S), "the restarted VM takes no records")
         answer = guest.writer.first_after(fault + 1.0)
         self.figure("fault_to_running_s", running_s)
         self.figure("fault_to_running_leases", running_s / self.lease_s)

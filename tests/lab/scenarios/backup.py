@@ -81,7 +81,7 @@ def restore_elsewhere(s: Scenario, guest: Guest, target: str, key: str, backup: 
     s.check_safety(not problems, f"in the new cluster: {'; '.join(problems)}")
     net.forget(guest.address)
     host.run(["drover", "vm", "start", guest.name], timeout=120)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the VM does not answer in the new cluster")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the VM does not answer in the new cluster")
 
 
 def run(s: Scenario) -> None:
@@ -110,7 +110,7 @@ def run(s: Scenario) -> None:
     check_restored(s, guest, "older", first)
     net.forget(guest.address)
     s.cluster.ask("vm", "start", guest.name)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the restored VM does not answer")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the restored VM does not answer")
     s.say(hosts[1].run(["drover", "backup", "status"]).out)
     delete(s, "older")
     kill(s, guest.name)

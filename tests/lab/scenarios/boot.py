@@ -24,7 +24,7 @@ def run(s):
     own_disks.stop_and_compare(s, guest)
     s.cluster.ask("vm", "start", guest.name)
     s.cluster.wait_vm(guest.name, lambda vm: True, 60)
-    again = records.wait_answer(guest.address, 90)
+    again = records.wait_answer(guest.address, records.BOOT_S)
     s.check(again is not None, "the VM does not answer after it was started again")
     s.check(again["boot"] != status["boot"], "the VM was not really stopped")
     s.check_safety(again["records"] == len(guest.writer.acknowledged), "records are gone")

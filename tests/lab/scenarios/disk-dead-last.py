@@ -64,7 +64,7 @@ def older_copy(s: Scenario, guest: Guest, last: Host, third: Host) -> None:
     s.cluster.ask(*use)
     s.cluster.ask("vm", "start", guest.name)
     s.cluster.wait_vm(guest.name, lambda vm: vm["host"] == third.name, 120)
-    s.check(records.wait_answer(guest.address, 120) is not None, "it does not answer on the older copy")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "it does not answer on the older copy")
 
 
 def run(s: Scenario) -> None:

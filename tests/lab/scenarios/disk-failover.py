@@ -56,7 +56,7 @@ def site_power_cut(s: scenario.Scenario, guest: scenario.Guest) -> None:
         host.wait_ready()
     s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
     s.cluster.wait_vm(guest.name, lambda vm: True, 60 + 6 * s.lease_s)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the VM does not answer")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the VM does not answer")
     s.figure("power_on_to_answer_s", time.monotonic() - began)
     if guest.host is not last:
         s.check_proof(after, last)

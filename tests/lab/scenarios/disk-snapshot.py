@@ -96,7 +96,7 @@ def delete_and_undelete(s: Scenario, guest: Guest, hosts: list[str], uid: str) -
     s.cluster.ask("vm", "undelete", guest.name)
     s.cluster.ask("vm", "start", guest.name)
     net.forget(guest.address)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the guest does not answer after it came back")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the guest does not answer after it came back")
     s.figure("undelete_s", time.monotonic() - began)
 
 
@@ -114,7 +114,7 @@ def run(s: Scenario) -> None:
     s.cluster.ask("vm", "back", guest.name, "--to", "first", "--restart")
     s.figure("back_s", time.monotonic() - began)
     net.forget(guest.address)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the guest does not answer after it went back")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the guest does not answer after it went back")
     listed = [one for one in s.cluster.read(f"/vms/{guest.name}/snapshots")["snapshots"] if not one["automatic"]]
     s.check(len(listed) == 2, f"the present was not kept: {listed}")
     read_snapshot(s.lab.host(listed[1]["hosts"][0]), listed[1], guest.disk)

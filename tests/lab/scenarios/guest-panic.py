@@ -34,7 +34,7 @@ def create(s, name, number, *options):
     words[words.index("--cmdline") + 1] += " rdinit=/crash"
     s.cluster.ask(*words, *options)
     s.cluster.wait_vm(name, lambda vm: True, 60)
-    status = records.wait_answer(address, 90)
+    status = records.wait_answer(address, records.BOOT_S)
     s.check(status is not None, f"the server in {name} does not answer within 90 s")
     return address, status["boot"]
 

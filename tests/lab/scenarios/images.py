@@ -49,7 +49,7 @@ def create(s: Scenario, host: Host) -> Guest:
     host.run(f"cd {FOLDER} && drover image add {drover.KERNEL} --name lab-kernel")
     host.run(f"cd {FOLDER} && drover {shlex.join(words)} --cdrom disc.iso", timeout=150)
     s.figure("create_to_running_s", time.monotonic() - began)
-    s.check(records.wait_answer(address, 120) is not None, "the server in the VM does not answer")
+    s.check(records.wait_answer(address, records.BOOT_S) is not None, "the server in the VM does not answer")
     guest = Guest(s, "imaged", address, os.path.join(s.lab.run.disks, "imaged.read"))
     s.guests.append(guest)
     return guest

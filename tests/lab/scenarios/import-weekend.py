@@ -82,7 +82,7 @@ def run(s: Scenario) -> None:
     s.cluster.ask("vm", "kill", "web")
     s.cluster.ask("vm", "set", "web", "--virtio")  # the lab's kernel has no other drivers
     s.cluster.ask("vm", "start", "web")
-    s.check(records.wait_answer(ADDRESS, 120) is not None, "web does not answer here")
+    s.check(records.wait_answer(ADDRESS, records.BOOT_S) is not None, "web does not answer here")
     s.figure("finish_to_answer_s", time.monotonic() - began)
     check_data(s, "web")
     tasks = {task["target"]: task["state"] for task in s.cluster.ask("task", "list", "--kind", "import")["tasks"]}

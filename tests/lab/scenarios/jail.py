@@ -62,7 +62,7 @@ def run(s):
     source, target = s.lab.hosts[:2]
     s.lab.wipe_shared_disk(3)
     start(source)
-    s.check(records.wait_answer(ADDRESS, 150) is not None, "the guest does not answer within 150 s")
+    s.check(records.wait_answer(ADDRESS, records.BOOT_S) is not None, "the guest does not answer")
     check_jailed(s, source)
     writer = records.Writer(ADDRESS)
     s.check(writer.wait_count(50, 60), "50 records are not written within 60 s")

@@ -172,7 +172,7 @@ def run(s):
     for host in (one, two):
         device(host, True)
     start(one, "--rdma")
-    status = records.wait_answer(ADDRESS, 120)
+    status = records.wait_answer(ADDRESS, records.BOOT_S)
     s.check(status is not None, "the guest does not answer within 120 s")
     writer = records.Writer(ADDRESS)
     s.check(writer.wait_count(20, 60), "20 records are not written within 60 s")

@@ -121,7 +121,7 @@ def stall(s: Scenario, server: ceph.Server, guest: Guest) -> None:
     s.cluster.wait_vm(guest.name, lambda vm: vm["host"] != lost.name, 300)
     s.check("get no answer" in str(s.cluster.read("/pools/ceph")), "the pool does not name the stalled disk")
     lost.run(" && ".join(f"ip rule del {rule}" for rule in rules))
-    s.check(guest.writer.wait_count(10, 90), "the restarted VM takes no records")
+    s.check(guest.writer.wait_count(10, records.BOOT_S), "the restarted VM takes no records")
     s.figure("stall_to_answer_s", time.monotonic() - fault)
     check_fenced(s, after)
     until(s, "the stalled host unmaps the disk", lambda: not lost.run("ls /sys/bus/rbd/devices").out)

@@ -33,7 +33,7 @@ def run(s: Scenario) -> None:
     began = time.monotonic()
     s.say(hosts[0].run(["drover", "vm", "restore", guest.name], timeout=600).out.strip())
     s.figure("restore_to_running_s", time.monotonic() - began)
-    found = records.wait_answer(guest.address, 120)
+    found = records.wait_answer(guest.address, records.BOOT_S)
     s.check(found is not None and found["records"] > 0, f"the restored VM has {found}, and had {before} records")
     s.figure("restore_to_answer_s", time.monotonic() - began)
     s.guests.remove(guest)

@@ -18,7 +18,7 @@ def run(s: scenario.Scenario) -> None:
         s.cluster.ask(*words, "--start-order", str(3 - number))
         addresses.append(address)
     for address in addresses:
-        s.check(records.wait_answer(address, 90) is not None, f"{address} does not answer")
+        s.check(records.wait_answer(address, records.BOOT_S) is not None, f"{address} does not answer")
     for host in s.lab.hosts[1:]:
         s.cluster.ask("node", "undrain", host.name)
     after = s.cluster.last_event()
@@ -33,7 +33,7 @@ def run(s: scenario.Scenario) -> None:
     s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
     for name, address in zip(names, addresses):
         s.cluster.wait_vm(name, lambda vm: True, 60 + 4 * s.lease_s)
-        s.check(records.wait_answer(address, 90) is not None, f"{address} does not answer")
+        s.check(records.wait_answer(address, records.BOOT_S) is not None, f"{address} does not answer")
     s.figure("power_on_to_answers_s", time.monotonic() - began)
     started = [event["vm"] for event in s.cluster.events(after) if event["kind"] == "vm.started"]
     s.check(started == ["first", "second"], f"they started in this order: {started}")

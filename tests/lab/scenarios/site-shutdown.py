@@ -5,7 +5,7 @@ other replica. After the host has returned, both replicas have every record."""
 import concurrent.futures
 import time
 
-from lab import own_disks, scenario
+from lab import own_disks, records, scenario
 
 COVERS = ("deploy/systemd", "cli", "consensus", "node-agent/decide/storage")
 
@@ -31,7 +31,7 @@ def run(s: scenario.Scenario) -> None:
         host.wait_ready()
     for guest in guests:
         s.cluster.wait_vm(guest.name, lambda vm: True, 60 + 4 * s.lease_s)
-        s.check(guest.writer.wait_count(20, 90), f"{guest.name} takes no records")
+        s.check(guest.writer.wait_count(20, records.BOOT_S), f"{guest.name} takes no records")
     s.check(replicated.host is survivor, f"{replicated.name} does not run on its other replica")
     own_disks.check_out_of_date(s, replicated, missing)
     s.say(f"power on: {missing.name}")

@@ -54,7 +54,7 @@ def run(s: Scenario) -> None:
     text = [event["text"] for event in s.cluster.events() if event["kind"] == "vm.back"]
     s.check(bool(text) and hours[1]["name"] in text[-1], f"it is not as at {hours[1]['name']}: {text}")
     net.forget(guest.address)
-    s.check(records.wait_answer(guest.address, 120) is not None, "the guest does not answer after it went back")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the guest does not answer after it went back")
     turn_clocks(s, 28 * HOUR_S)
     last = wait_taken(s, guest, time.time() + 28 * HOUR_S - 1)
     time.sleep(15)

@@ -50,7 +50,7 @@ def run(s):
     s.lab.wipe_shared_disk(3)
     source.run(f"rm -rf {FOLDER} {FOLDER}-running")
     job = start(source)
-    status = records.wait_answer(ADDRESS, 120)
+    status = records.wait_answer(ADDRESS, records.BOOT_S)
     if not status:
         s.say(source.run("tail -n 3 /run/vmm-console.log; true").out)
         s.say("".join(data.decode() for _, data in job.chunks(5)))

@@ -125,7 +125,7 @@ def on_a_device(s: Scenario, host: Host) -> str:
     began = time.monotonic()
     unlock(s, host, (key.lower().replace("-", " ") + "\r\n").encode("utf-16"))
     s.figure("unlock_s", time.monotonic() - began)
-    s.check(records.wait_answer(guest.address, 180) is not None, "the VM does not start by itself")
+    s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the VM does not start by itself")
     check_known(s, host, written)
     kinds = [event["kind"] for event in s.cluster.events(after)]
     s.check("host.storage_locked" in kinds and not {"disk.lost", "disk.behind", "host.storage_failed"} & set(kinds), f"the events are {kinds}")

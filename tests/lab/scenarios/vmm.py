@@ -49,7 +49,7 @@ def run(s):
     s.lab.wipe_shared_disk(3)
     began = time.monotonic()
     job = start(source)
-    status = records.wait_answer(ADDRESS, 90)
+    status = records.wait_answer(ADDRESS, records.BOOT_S)
     if not status:
         s.say(source.run("tail -n 3 /run/vmm-console.log; true").out)
         if not s.lab.hosts[0].run("pgrep drover-vmm", check=False).out:

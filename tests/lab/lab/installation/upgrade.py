@@ -272,7 +272,7 @@ def check_snapshot(u: Upgrade) -> None:
     u.command(u.host, "vm", "rollback", guest.name, SNAPSHOT)
     u.old_cli(f"vm start {guest.name}")
     net.forget(guest.address)
-    u.s.check(records.wait_answer(guest.address, 180) is not None, "the guest does not answer after the rollback")
+    u.s.check(records.wait_answer(guest.address, records.BOOT_S) is not None, "the guest does not answer after the rollback")
     guest.writer = records.Writer(guest.address, "rolled-back")
     servers.check_answers(u.s, [guest])
     guest.writer.stop()
