@@ -2,12 +2,10 @@
 """The pieces of `deploy/check --changed`: the linter and the tests of the changed directories, in the developer's own build."""
 import dataclasses
 import os
-import subprocess
 from collections.abc import Collection, Sequence
 from functools import partial
 
 import core_list
-import count
 import pieces
 import plan
 
@@ -47,42 +45,21 @@ def tests_of(paths: Collection[str], tests: Sequence[str]) -> list[str]:
     return [test for test in tests if os.path.dirname(test) in wanted]
 
 
-def all_tests(build: str) -> list[str]:
-    said = subprocess.run(["make", "-s", "-C", build, "--eval=list-tests: ; @echo $(TESTS)", "list-tests"], capture_output=True, text=True,
-                          check=False)
-    if said.returncode != 0 or not said.stdout.strip():
-        raise Impossible(f"--changed needs a working build in {build}: build as CONTRIBUTING.md says, or set DROVER_BUILD")
-    return said.stdout.splitlines()[-1].split()  # make may have run configure first
-
-
-def units(setting: pieces.Setting, tests: Sequence[str]) -> count.Outcome:
-    """Builds only these programs. The results of earlier runs must not count."""
-    results = [setting.path("build", f"{test}.trs") for test in tests]
-    for path in filter(os.path.exists, results):
-        os.remove(path)
-    make = ["make", "-C", setting.path("build"), "-k", f"-j{(os.cpu_count() or 1) + 2}", "check-TESTS", "check_PROGRAMS=",
-            f"TESTS={' '.join(tests)}"]
-    status = setting.processes.run(make, setting.log("units"), 1800)
-    outcome = count.Outcome()
-    for path in filter(os.path.exists, results):
-        outcome.add(pieces.unit(setting, "units", "build", path))
-    if not all(map(os.path.exists, results)) or status != 0 and not outcome.failed:
-        outcome.add(count.failure(f"units: exit {status}", setting.log("units")))
-    return outcome
-
-
 def table(setting: pieces.Setting, paths: Collection[str], fixed: core_list.Core) -> list[pieces.Entry]:
     """The build, the linter and the units always run. The core's cases of a suite run if they fit into the time."""
     if not paths:
         raise Impossible("--changed finds no changed files: run it in a git checkout with history, or use --quick")
     build = os.path.abspath(os.environ.get("DROVER_BUILD") or os.path.join(setting.top, "build"))
-    tests = tests_of(paths, all_tests(build))
+    known = pieces.all_tests(build)
+    if not known:
+        raise Impossible(f"--changed needs a working build in {build}: build as CONTRIBUTING.md says, or set DROVER_BUILD")
+    tests = tests_of(paths, known)
     os.symlink(build, setting.path("build"))
     units_s = sum(SIMULATION_S if plan.is_in(test, "tests/sim") else UNIT_S for test in tests)
     make = ["make", "-C", build, f"-j{os.cpu_count() or 1}"]
     lint = [f"{setting.top}/deploy/lint", "--among", *sorted(paths)]
     own = [(plan.Piece("build", BUILD_S, 2, True), partial(pieces.step, setting, "build", 2400, make)),
-           (plan.Piece("units", units_s, 1, True, needs=("build",)), partial(units, setting, tests)),
+           (plan.Piece("units", units_s, 1, True, needs=("build",)), partial(pieces.some_units, setting, "units", "build", tests)),
            (plan.Piece("lint", LINT_FILE_S * len(paths), 1, True), partial(pieces.step, setting, "lint", 2400, lint))]
     entries = [pieces.Entry(piece, pieces.single(piece.name, outcome)) for piece, outcome in own]
     for entry in pieces.core_cases(setting, fixed):

@@ -24,7 +24,8 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 PROCESSORS = 2  # that the plan counts on; more of them make the same pieces end earlier
 CORE_S, LIMIT_S = 33 * 60, 40 * 60  # by the recorded costs: the fixed core, and the core with the drawn pieces
 LEAST = 19  # of all priorities
-LAST_RESORT_S = 80 * 60  # a check that is not done after 90 minutes is ended from outside, and says nothing
+LAST_DRAW_S = 55 * 60  # on a machine that is this slow, a drawn piece that starts later may not end in time
+LAST_RESORT_S = 86 * 60  # a check that is not done after 90 minutes is ended from outside, and says nothing
 
 
 class Report:
@@ -187,9 +188,9 @@ def main() -> int:
 
     signal.signal(signal.SIGINT, stop)
     signal.signal(signal.SIGTERM, stop)
-    deadline = None if options.all else began + LAST_RESORT_S
+    deadline, last_draw = (None, None) if options.all else (began + LAST_RESORT_S, began + LAST_DRAW_S)
     if not run.run_all(plan.jobs(to_run), {entry.piece.name: entry.work for entry in entries},
-                       max(PROCESSORS, os.cpu_count() or 1), deadline, ended):
+                       max(PROCESSORS, os.cpu_count() or 1), deadline, ended, last_draw):
         report.say(f"{LAST_RESORT_S // 60} minutes are over: what still runs is ended")
         processes.end_all()
     report.say(f"logs: {setting.path('logs')}")

@@ -49,6 +49,21 @@ THREADS = (
     "vmm/test_vm_hold",
     "vmm/test_vm_reset",
 )
+# These take half of the units' time with sanitizers. Every commit runs them without; the pieces with sanitizers are drawn.
+# The longest come first, so that each part gets one of them.
+LONG_UNITS = (
+    "tests/sim/test_year_rules",
+    "tests/sim/sim_years",
+    "tests/sim/test_late_rules",
+    "tests/unit/releases/test_promises",
+    "tests/sim/test_disk_rules",
+    "tests/sim/sim_health",
+    "tests/sim/sim_load",
+    "tests/sim/sim_disks",
+    "tests/sim/sim_pairs",
+)
+SANITIZED_LONG_UNITS = "long units with sanitizers"
+LONG_UNITS_NEED = ("tests/sim/sim_cluster",)
 UNITS_OF_SCENARIOS = ("node-agent/migration/test_moves", "node-agent/vmms/test_vlan")
 # They install Drover's packages, which take a second build for another Debian than this machine's. Only --all spends that time.
 PACKAGE_SCENARIOS = ("lab: packages", "lab: upgrade", "lab: stock")
@@ -139,6 +154,34 @@ def units(setting: Setting, name: str, folder: str, environment: Mapping[str, st
     if status != 0 and not result.failed or not result.passed:
         result.add(count.failure(f"{name}: exit {status}", setting.log(name)))
     return result
+
+
+def all_tests(build_folder: str) -> list[str]:
+    """Those of `make check`; none if that folder has no working build."""
+    said = subprocess.run(["make", "-s", "-C", build_folder, "--eval=list-tests: ; @echo $(TESTS)", "list-tests"], capture_output=True,
+                          text=True, check=False)
+    return said.stdout.splitlines()[-1].split() if said.returncode == 0 and said.stdout.strip() else []  # configure may have run first
+
+
+def some_units(setting: Setting, name: str, folder: str, tests: Sequence[str]) -> count.Outcome:
+    """Builds only these programs. The results of earlier runs, and of other pieces in that folder, must not count."""
+    results = [setting.path(folder, f"{test}.trs") for test in tests]
+    for path in filter(os.path.exists, results):
+        os.remove(path)
+    make = ["make", "-C", setting.path(folder), "-k", f"-j{(os.cpu_count() or 1) + 2}", "check-TESTS", "check_PROGRAMS=",
+            f"TESTS={' '.join(tests)}", f"TEST_SUITE_LOG={os.path.basename(setting.log(name))}"]
+    status = setting.processes.run(make, setting.log(name), 3600)
+    outcome = count.Outcome()
+    for path in filter(os.path.exists, results):
+        outcome.add(unit(setting, name, folder, path))
+    if not results or not all(map(os.path.exists, results)) or status != 0 and not outcome.failed:
+        outcome.add(count.failure(f"{name}: exit {status}", setting.log(name)))
+    return outcome
+
+
+def short_units(setting: Setting) -> count.Outcome:
+    tests = [test for test in all_tests(setting.path("build-sanitize")) if test not in LONG_UNITS]
+    return some_units(setting, "units", "build-sanitize", tests)
 
 
 def unit(setting: Setting, name: str, folder: str, trs: str) -> count.Outcome:
@@ -393,8 +436,8 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
     commands = suites(setting.top)
     tests, agent_cluster = os.path.join(setting.top, "tests"), os.path.join(setting.top, "tests/agent/cluster")
     plain, sanitize = {"DROVER_BUILD": setting.path("build")}, {"DROVER_BUILD": setting.path("build-sanitize")}
-    add("build", 2, lambda: build(setting, "build", "build", ["--enable-werror"],
-                                  [f"tests/unit/{program}" for program in (*UNITS_OF_SCENARIOS, *UNITS_INSIDE)]), always=True)
+    programs = [*(f"tests/unit/{program}" for program in (*UNITS_OF_SCENARIOS, *UNITS_INSIDE)), *LONG_UNITS, *LONG_UNITS_NEED]
+    add("build", 2, lambda: build(setting, "build", "build", ["--enable-werror"], programs, ["CFLAGS=-O2 -g1"]), always=True)
     if setting.quick:
         add("units", 2, lambda: units(setting, "units", "build"), always=True, needs=["build"])
     else:
@@ -411,7 +454,8 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
             entries.append(Entry(piece, scenarios(setting, lane, costs)))
     add("lint", LINT_PROCESSORS, partial(lint, setting), always=setting.quick)
     if not setting.quick:
-        add("units", 1, lambda: units(setting, "units", "build-sanitize"), needs=["build with sanitizers"])
+        add("units", 1, partial(short_units, setting), needs=["build with sanitizers"])
+        add("long units", 1, partial(some_units, setting, "long units", "build", LONG_UNITS), needs=["build"])
         entries += core_cases(setting, fixed)
         add("pairs", 1, partial(cases, setting, "pairs", 900, [f"{tests}/pairs/run", "--seed", tree.day(setting.top) or "1"], plain),
             needs=["build"])
@@ -444,6 +488,12 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
     if not setting.quick:
         # The same cases as "cluster", which is there for the programs as they are installed: so this one follows changes.
         add_parts("cluster with sanitizers", [*commands["cluster"], *without], sanitize, ["tests/agent"], "build with sanitizers")
+        cost_s = costs.get(SANITIZED_LONG_UNITS, UNKNOWN_COST_S)
+        names = part_names(SANITIZED_LONG_UNITS, cost_s)
+        for index, name in enumerate(names):
+            piece = plan.Piece(name, cost_s / len(names), 1, name in fixed.pieces, ("consensus", "node-agent/decide", "tests/sim"),
+                               ("build with sanitizers",))
+            entries.append(Entry(piece, single(name, partial(some_units, setting, name, "build-sanitize", LONG_UNITS[index::len(names)]))))
         add_parts("page", commands["page"], plain, ["web", "node-agent/api", "tests/web"])
         add("lab selftest", 1, partial(cases, setting, "lab selftest", 900, [f"{tests}/lab/selftest"],
                                        {"DROVER_LAB_BUILD": setting.path("build")}), covers=["tests/lab/lab"], needs=["build", "image"])

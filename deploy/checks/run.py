@@ -88,9 +88,11 @@ def _signal(process: subprocess.Popen[bytes], number: signal.Signals) -> None:
         pass
 
 
-def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: float, deadline: float | None, ended: Ended) -> bool:
+def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: float, deadline: float | None, ended: Ended,
+            last_draw: float | None = None) -> bool:
     """Runs each piece by its entry in `work` (that of a lane by its first piece's). Calls `ended` in this thread, for every
-    piece. Returns False when `deadline` (of time.monotonic()) has passed: the pieces without a result have failed then."""
+    piece. Returns False when `deadline` (of time.monotonic()) has passed: the pieces without a result have failed then.
+    Jobs of drawn pieces that could start only after `last_draw` are skipped."""
     waiting, running, passed = list(jobs), dict[str, plan.Job](), set[str]()
     news: queue.Queue[tuple[str, count.Outcome | None]] = queue.Queue()
     started: dict[str, float] = {}
@@ -113,7 +115,12 @@ def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: floa
     while waiting or running:
         while job := plan.next_job(waiting, running.values(), passed, processors):
             waiting.remove(job)
-            start(job)
+            if last_draw is None or time.monotonic() < last_draw or job.pieces[0].always:
+                start(job)
+                continue
+            for piece in job.pieces:
+                open_pieces.remove(piece.name)
+                ended(piece.name, count.Outcome(skipped=1, complaints=[f"skip: {piece.name}: drawn, but this machine has no time left"]))
         if not running:
             break  # the rest needs what failed
         try:
