@@ -25,11 +25,12 @@ static inline void cleanup_free(void *pointer_to_pointer)
     *pointer = NULL;
 }
 
-/* For `CLEANUP(cleanup_fd) int fd = -1;` */
-static inline void cleanup_fd(const int *fd)
+/* For `CLEANUP(cleanup_fd) int fd = -1;`, or to close one early. Its number is not kept, because another file may get it. */
+static inline void cleanup_fd(int *fd)
 {
     if (*fd >= 0) {
         (void)close(*fd); /* nobody is left to tell */
+        *fd = -1;
     }
 }
 

@@ -36,7 +36,7 @@ static int enter(int net_fd)
     return own_fd < 0 || setns(net_fd, CLONE_NEWNET) != 0 ? -errno : take_fd(&own_fd);
 }
 
-static void leave(const int *own_fd)
+static void leave(int *own_fd)
 {
     CHECK(*own_fd < 0 || setns(*own_fd, CLONE_NEWNET) == 0);
     cleanup_fd(own_fd);

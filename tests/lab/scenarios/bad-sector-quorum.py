@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A read meets a bad sector on the VM's host while there is no quorum, and the disk is written.
 
-The read waits beyond the gate's limit, also across a restart of droverd, and the writes continue on both replicas."""
+The read waits beyond the gate's limit, also across a restart of droverd, and the writes continue on both replicas.
+A later read error is still noticed."""
 from __future__ import annotations
 
 import importlib
@@ -30,6 +31,7 @@ def run(s: Scenario) -> None:
     drive = bad_drive.BadDrive(s)
     owner, others = drive.host, (drive.peer, drive.third)
     drive.write(drop.PLACE)
+    drive.write(drop.PLACE + 1)
     drive.spoil(drop.PLACE)
     drop.start_writers(drive)
     for host in others:
@@ -46,6 +48,10 @@ def run(s: Scenario) -> None:
     s.check_safety(said == f"{drop.PLACE}\n", f"the read returns {said!r}")
     s.check("passes before the log has it" not in owner.run("dmesg").out, "the gate opened at its limit")
     drive.wait_readable(owner, drop.PLACE)
+    drive.wait_states({owner: "current", drive.peer: "current"})
+    drive.spoil(drop.PLACE + 1)
+    drive.check_guest_reads(drop.PLACE + 1)
+    drive.wait_readable(owner, drop.PLACE + 1)
     drive.wait_states({owner: "current", drive.peer: "current"})
     drop.end_writers(drive)
     s.check(drive.guest.writer.wait_count(4, 60), "the VM takes no records")

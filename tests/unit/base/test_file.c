@@ -224,6 +224,18 @@ static void test_text_is_always_terminated(void **state)
     assert_string_equal(text, "");
 }
 
+static void test_a_second_cleanup_spares_the_next_owner_of_the_number(void **state)
+{
+    int first = file_in_memory("a", 1);
+    const int number = first;
+    cleanup_fd(&first);
+    CLEANUP(cleanup_fd) int second = file_in_memory("b", 1);
+    char data;
+    assert_int_equal(second, number);
+    cleanup_fd(&first);
+    assert_int_equal(file_read_at(second, &data, 1, 0), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +246,7 @@ int main(void)
         cmocka_unit_test(test_short_reads_are_resumed_until_the_end),
         cmocka_unit_test(test_offsets_reach_beyond_8_tib_and_buffers_keep_their_limit),
         cmocka_unit_test(test_text_is_always_terminated),
+        cmocka_unit_test(test_a_second_cleanup_spares_the_next_owner_of_the_number),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
