@@ -32,6 +32,7 @@
 #define STATES_SIZE   (1u << 20)
 #define LOOK_AGAIN_MS 10000u
 #define TRAP_AGAIN_MS 5000u
+#define GATES_AGAIN_MS 30000u /* without an event: a gate that a job failed to open raises no other */
 #define MEASURE_MS    (23u * 3600u * 1000u) /* so that a daily load does not meet every measurement */
 #define OPENED_MS     5000u   /* then people are told that the pool is being checked */
 #define OVERDUE_MS    900000u /* for that check, beyond twice its last duration */
@@ -135,6 +136,7 @@ struct disk_engine {
     int mapper_fd; /* readable after an event of any device-mapper device; -1: none yet */
     int gates_fd;  /* the same, since the last `gate_job` began; only in the first engine */
     struct disk_job *gate_job;
+    uint64_t gates_ms; /* when it began */
     unsigned handles;
     char *states; /* the kernel's text */
     void (*closed)(void *owner);
@@ -845,9 +847,13 @@ static void on_gates_released(void *owner, struct disk_job *job, const struct di
 /* For all pools, and before they are ready: a scan needs DRBD's lock, whose holder may wait for a read in a gate. */
 static void release_gates(struct disk_engine *engine)
 {
-    if (engine->gate_job != NULL || (engine->gates_fd >= 0 ? !has_mapper_event(engine->gates_fd) : access("/proc/drbd", F_OK) != 0)) {
+    uint64_t now_ms = uv_now(engine->loop);
+    bool due = engine->gates_fd >= 0 ? has_mapper_event(engine->gates_fd) || now_ms >= engine->gates_ms + GATES_AGAIN_MS
+                                     : access("/proc/drbd", F_OK) == 0;
+    if (engine->gate_job != NULL || !due) {
         return;
     }
+    engine->gates_ms = now_ms;
     const struct disk_work work = work_of(engine, DISK_WORK_GATES);
     cleanup_fd(&engine->gates_fd);
     engine->gates_fd = open("/dev/mapper/control", O_RDONLY | O_CLOEXEC); /* events count from here on */
