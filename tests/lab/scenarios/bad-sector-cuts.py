@@ -40,6 +40,14 @@ dmsetup resume drover-pool_tdata
 """
 # DRBD lets a write pass its helper only in a race of microseconds. Without a helper, it lets all pass.
 NO_HELPER = "echo -n /bin/true > /sys/module/drbd/parameters/usermode_helper"
+# Without a quorum, only a hanging droverd lets the gate reach its limit. systemd would restart it.
+READ_UNTIL_LIMIT = """
+systemctl service-watchdogs no
+dd if=/dev/mapper/drover-{uid} of=/dev/null bs=1M skip={place} count=1 iflag=direct >/dev/null 2>&1 &
+until pgrep -x --older 3 drover-disk >/dev/null; do sleep 0.5; done  # the job that will open the gate
+kill -STOP $(systemctl show -p MainPID --value droverd)
+until grep -qE 'ds:(Failed|Diskless)' /proc/drbd; do sleep 0.05; done
+"""
 
 
 def write_unreported(s: Scenario, guest: Guest, victim: Host, uid: str, cut: list[Host]) -> str:
@@ -71,7 +79,7 @@ def read_unreported(s: Scenario, guest: Guest, owner: Host, uid: str, cut: list[
     for host in others:
         host.run("systemctl stop droverd")  # systemd would restart a suspended one before the gate's limit
     time.sleep(s.lease_s)  # without a lease, the owner proposes nothing that could be committed later
-    owner.run(NO_HELPER + drive.READ_UNREPORTED.format(uid=uid, place=place), timeout=40)
+    owner.run(NO_HELPER + READ_UNTIL_LIMIT.format(uid=uid, place=place), timeout=40)
     owner.run("dmesg | grep -q 'a failed read passes before the log has it'")
     owner.run(f"dd if=/run/new of=/dev/mapper/drover-{uid} bs=1M seek={cuts.PLACE_MIB} oflag=direct,dsync status=none", timeout=10)
     for host in cut:
