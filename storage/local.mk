@@ -41,6 +41,7 @@ storage_libstorage_a_SOURCES = \
 	storage/lvm/lvm.c storage/lvm/lvm.h \
 	storage/lvm/lvm_volume.c storage/lvm/lvm_volume.h \
 	storage/lvm/pool_crypt.c storage/lvm/pool_crypt.h \
+	storage/lvm/pool_evacuate.c storage/lvm/pool_evacuate.h \
 	storage/lvm/pool_exchange.c storage/lvm/pool_exchange.h \
 	storage/lvm/pool_file.c storage/lvm/pool_file.h \
 	storage/lvm/pool_speed.c storage/lvm/pool_speed.h \

@@ -206,3 +206,16 @@ bool drbd_marks_incomplete(const char *text, char ret_marks[DRBD_MARKS_SIZE])
     memcpy(ret_marks + used, "0:0:0:0:0:0:0", 14);
     return strchr("01", *text) != NULL && *text != '\0';
 }
+
+bool mirror_status_read(const char *text, struct mirror_status *ret_status)
+{
+    char health[4];
+    struct mirror_status status = {0};
+    if (sscanf(text, "2 %23s %*s %" SCNu64 "/%" SCNu64 " 1 %3s", status.source, &status.copied, &status.regions, health) != 4 ||
+        status.regions == 0 || status.copied > status.regions) {
+        return false;
+    }
+    status.failed = strcmp(health, "AA") != 0;
+    *ret_status = status;
+    return true;
+}

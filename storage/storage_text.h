@@ -71,3 +71,11 @@ struct thin_pool_status {
 bool thin_pool_status_read(const char *text, struct thin_pool_status *ret_status);
 
 #endif
+/* The status line of a mirror with two legs: "2 253:5 253:6 10/640 1 AA 1 core". */
+struct mirror_status {
+    char source[24]; /* the first leg, as MAJOR:MINOR */
+    uint64_t copied, regions;
+    bool failed; /* a leg has failed a request */
+};
+bool mirror_status_read(const char *text, struct mirror_status *ret_status);
+

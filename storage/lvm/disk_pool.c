@@ -21,6 +21,7 @@
 #include "base/file.h"
 #include "storage/lvm/lvm.h"
 #include "storage/lvm/pool_crypt.h"
+#include "storage/lvm/pool_evacuate.h"
 #include "storage/lvm/pool_file.h"
 #include "storage/lvm/thin_check.h"
 #include "storage/lvm/thin_map.h"
@@ -32,8 +33,7 @@
 #define FILE_NAME         "pool"
 #define LOST_NAME         "lost"  /* numbers of volumes that the pool has still to forget */
 #define NOTE_NAME         "group" /* has the group's UUID: another one of the same name is not ours */
-#define MOVE_MS           (7u * 24u * 3600u * 1000u)
-#define OPEN_MS           MOVE_MS
+#define OPEN_MS           (7u * 24u * 3600u * 1000u)
 #define LEFT_S            1u /* until it is looked again whether a killed run's programs have ended */
 #define OUTPUT            262144u
 #define STATUS_WAIT_US    20000u
@@ -201,8 +201,9 @@ int disk_pool_open(const struct storage_pool *pool, struct error *err)
             (void)sleep(LEFT_S); /* woken early: tried early */
         }
     }
-    int error = lvm_run(pool, (const char *const[]){"vgchange", "-q", "--activate", "y", pool->name, NULL}, OPEN_MS,
-                        NULL, 0, err);
+    int error = lvm_run(pool, (const char *const[]){"vgchange", "-q", LVM_NO_POLL, "--activate", "y", pool->name, NULL},
+                        OPEN_MS, NULL, 0, err);
+    pool_evacuate_abort_unwatched(pool);
     if (error == 0 || strstr(err->text, "Check of pool") == NULL || !has_only_surplus(pool)) {
         return error;
     }
@@ -685,7 +686,8 @@ static int open_again(const struct disk_work *work, struct error *err)
     const struct storage_pool *pool = work->pool;
     CLEANUP(cleanup_fd) int lock = -1;
     if (lvm_is_active(pool)) {
-        return LVM(pool, err, "vgchange", "-q", "--activate", "y", pool->name);
+        pool_evacuate_abort_unwatched(pool);
+        return LVM(pool, err, "vgchange", "-q", LVM_NO_POLL, "--activate", "y", pool->name);
     }
     work->tell();
     int error = disk_pool_lock(work, &lock, err);
@@ -1193,10 +1195,7 @@ int disk_pool_remove(const struct disk_work *work, struct error *err)
         return remove_from_empty(work, strchr(devices, ' ') == NULL, err);
     }
     const char *member = pool_crypt_above(device, above);
-    error = is_unused(pool, member)
-                ? 0
-                : lvm_run(pool, (const char *const[]){"pvmove", "-q", "--interval", "2", member, NULL}, MOVE_MS, NULL,
-                          0, err);
+    error = is_unused(pool, member) ? 0 : pool_evacuate_run(pool, member, err);
     if (error != 0 && (strstr(err->text, "nsufficient") != NULL || strstr(err->text, "No extents available") != NULL)) {
         return error_set(
             err, DROVER_ENOSPACE,
@@ -1209,20 +1208,6 @@ int disk_pool_remove(const struct disk_work *work, struct error *err)
     error = LVM(pool, err, "vgreduce", "-q", pool->name, member);
     error = error != 0 ? error : give_back_device(pool, work->folder, device, err);
     return error == 0 && is_file ? remove_file(path, device, err) : error;
-}
-
-/* LVM moves what is on a device by a mirror, which counts its parts: "... DONE/ALL ...". */
-uint32_t disk_pool_emptied_permille(const struct storage_pool *pool)
-{
-    char text[512];
-    uint64_t done = 0, all = 0;
-    const char *slash =
-        device_map_status(lvm_device(pool, "pvmove0").text, text, sizeof(text)) == 0 ? strchr(text, '/') : NULL;
-    while (slash != NULL && slash > text && slash[-1] >= '0' && slash[-1] <= '9') {
-        slash--;
-    }
-    bool known = slash != NULL && sscanf(slash, "%" SCNu64 "/%" SCNu64, &done, &all) == 2 && all > 0;
-    return known ? (uint32_t)(done * 1000u / all) : 0;
 }
 
 struct listing {

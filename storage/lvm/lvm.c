@@ -126,8 +126,9 @@ int lvm_activate_unchecked(const struct storage_pool *pool, uint32_t limit_ms, s
 {
     char config[sizeof(usual_config) + 64];
     (void)snprintf(config, sizeof(config), "%s global/thin_check_executable=\"\"", usual_config);
-    return lvm_run_with(config, (const char *const[]){"vgchange", "-q", "--activate", "y", pool->name, NULL}, limit_ms,
-                        NULL, 0, err);
+    return lvm_run_with(config,
+                        (const char *const[]){"vgchange", "-q", LVM_NO_POLL, "--activate", "y", pool->name, NULL},
+                        limit_ms, NULL, 0, err);
 }
 
 bool lvm_is_active(const struct storage_pool *pool)

@@ -26,6 +26,9 @@
 /* Power failures and I/O errors can leak chunks. Debian's LVM omits this option, without which thin_check rejects the pool. */
 #define LVM_REPAIR_LEAKS "thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]"
 
+/* An activation would otherwise complete a pvmove in the background, despite errors (pool_evacuate.c). */
+#define LVM_NO_POLL "--poll=n"
+
 /* The name of a volume in LVM's commands. */
 struct storage_name lvm_path(const struct storage_pool *pool, const char *volume);
 /* The name of a volume's device-mapper device. */

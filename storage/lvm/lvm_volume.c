@@ -85,8 +85,8 @@ static int grow(const struct storage_pool *pool, const char *name, uint64_t byte
 
 static int activate(const struct storage_pool *pool, const char *name, bool active, struct error *err)
 {
-    int error = LVM(pool, err, "lvchange", "-q", "--activate", active ? "y" : "n", "--ignoreactivationskip",
-                    lvm_path(pool, name).text);
+    int error = LVM(pool, err, "lvchange", "-q", LVM_NO_POLL, "--activate", active ? "y" : "n",
+                    "--ignoreactivationskip", lvm_path(pool, name).text);
     return classify(error, err);
 }
 
