@@ -26,6 +26,8 @@ enum backup_exit {
 #define BACKUP_PROTOCOL_FORGOT "\nforgot=" /* 1: the older backups that were to go are gone; 0, and why not */
 #define BACKUP_PROTOCOL_DATA   "\ndata="   /* restore, too: bytes of the disks that were ever written to, roughly */
 
+#define BACKUP_PROTOCOL_UNREADABLE "cannot read the snapshot" /* begins that error */
+
 /* check */
 #define BACKUP_PROTOCOL_PART "\npart=" /* bytes that were read, then " MS": how long that took */
 

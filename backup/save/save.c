@@ -176,7 +176,8 @@ static int save_files(const struct save_order *order, const char *parent, const 
     cancel_forward_to(0);
     rv = rv != 0 ? rv : restic_end(&run, err);
     if (chunk_view_failure(view) != 0) {
-        return error_set(err, chunk_view_failure(view), "cannot read %s: %s", disks->own ? "a disk" : "the snapshot",
+        return error_set(err, chunk_view_failure(view), "%s: %s",
+                         disks->own ? "cannot read a disk" : BACKUP_PROTOCOL_UNREADABLE,
                          strerror(-chunk_view_failure(view)));
     }
     if (disks->own) { /* restic counts their holes too, which need no space in a restore; 0 would mean "unknown" */

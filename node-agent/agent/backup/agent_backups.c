@@ -19,9 +19,12 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/child/child_task.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/backup/backup_plan.h"
@@ -60,7 +63,8 @@ enum phase {
 struct agent_backups {
     const struct member_context *context;
     struct propose *propose;
-    struct disk_engine *engine; /* as of the last call */
+    struct agent_disks *disks;
+    struct disk_engine *engine; /* both as of the last call */
     enum phase phase;
     struct backup_task task;
     struct child_task *run; /* NULL: none */
@@ -303,6 +307,18 @@ static bool begins_anew(struct agent_backups *backups, int status, const char *t
     return true;
 }
 
+/* No guest may ever read that sector here, and each retry would meet it again. */
+static void repair_disks(struct agent_backups *backups)
+{
+    const Drover__ClusterState *record = view(backups);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (snapshot_find(disk, backups->task.backup_id) != NULL && disk_copy(disk, backups->context->self.host_id) != NULL) {
+            agent_disks_scan(backups->disks, disk->disk_id);
+        }
+    }
+}
+
 static void on_saved(void *owner, int error, const char *text)
 {
     struct agent_backups *backups = owner;
@@ -322,6 +338,9 @@ static void on_saved(void *owner, int error, const char *text)
     if (error != 0) {
         backups->gone_count = status == BACKUP_EXIT_PRUNED ? backups->gone_count : 0;
         fail(backups, text);
+        if (strstr(text, BACKUP_PROTOCOL_UNREADABLE) != NULL) {
+            repair_disks(backups);
+        }
     } else if (figures != NULL) {
         (void)sscanf(figures, BACKUP_PROTOCOL_READ "%" SCNu64 BACKUP_PROTOCOL_ADDED "%" SCNu64, &backups->read_bytes, &backups->added_bytes);
         const char *data = strstr(figures, BACKUP_PROTOCOL_DATA);
@@ -640,9 +659,10 @@ static uint32_t save_next(struct agent_backups *backups)
     return UINT32_MAX;
 }
 
-uint32_t agent_backups_tick(struct agent_backups *backups, struct disk_engine *engine)
+uint32_t agent_backups_tick(struct agent_backups *backups, struct agent_disks *disks)
 {
-    backups->engine = engine;
+    backups->disks = disks;
+    backups->engine = agent_disks_engine(disks);
     if (!backups->context->active || backups->closed != NULL || view(backups)->backup_target == NULL) {
         return UINT32_MAX;
     }

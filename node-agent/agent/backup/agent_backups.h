@@ -10,14 +10,14 @@
 
 struct agent_backups;
 struct agent_config;
+struct agent_disks;
 struct backup_login;
-struct disk_engine;
 struct member_context;
 struct propose;
 
 int agent_backups_create(const struct member_context *context, struct propose *propose, struct agent_backups **ret_backups);
-/* `engine`: NULL while there is none. ms until it wants to be called again. */
-uint32_t agent_backups_tick(struct agent_backups *backups, struct disk_engine *engine);
+/* ms until it wants to be called again. */
+uint32_t agent_backups_tick(struct agent_backups *backups, struct agent_disks *disks);
 /* `closed` once, perhaps from inside the call; then free, after the engine was closed. */
 void agent_backups_close(struct agent_backups *backups, void (*closed)(void *owner), void *owner);
 void agent_backups_free(struct agent_backups *backups);

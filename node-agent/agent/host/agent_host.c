@@ -798,7 +798,7 @@ uint32_t agent_host_tick(struct agent_host *host)
         agent_turn_sooner(wait_ms, agent_snapshots_tick(host->snapshots, agent_disks_engine(host->disks), settled));
     wait_ms = agent_turn_sooner(wait_ms, agent_snapshot_removal_tick(&host->snapshot_removal));
     wait_ms = agent_turn_sooner(wait_ms, agent_images_tick(host->images));
-    wait_ms = agent_turn_sooner(wait_ms, agent_backups_tick(host->backups, agent_disks_engine(host->disks)));
+    wait_ms = agent_turn_sooner(wait_ms, agent_backups_tick(host->backups, host->disks));
     wait_ms = agent_turn_sooner(wait_ms, agent_backup_state_tick(host->backup_state));
     wait_ms = agent_turn_sooner(wait_ms, agent_restore_tests_tick(host->backup_proofs));
     wait_ms = agent_turn_sooner(wait_ms, agent_offsite_tick(host->copies));

@@ -1661,6 +1661,13 @@ void agent_disks_watch_errors(struct agent_disks *disks, void (*on_error)(void *
     disks->error_owner = owner;
 }
 
+void agent_disks_scan(struct agent_disks *disks, uint64_t disk_id)
+{
+    if (disks->on_error != NULL) {
+        disks->on_error(disks->error_owner, disk_id, true);
+    }
+}
+
 void agent_disks_set_shared(struct agent_disks *disks, struct agent_shared *shared)
 {
     disks->shared = shared;

@@ -79,6 +79,8 @@ struct disk_engine *agent_disks_engine(struct agent_disks *disks);
 /* `on_error`: a request to this host's replica has failed. `scans`: the kernel's log will not say where. */
 void agent_disks_watch_errors(struct agent_disks *disks, void (*on_error)(void *owner, uint64_t disk_id, bool scans),
                               void *owner);
+/* A read below the replica's layers has failed, so the repair searches that replica for bad sectors. */
+void agent_disks_scan(struct agent_disks *disks, uint64_t disk_id);
 /* The disks stay open. `closed` once, perhaps from inside the call; then free. */
 void agent_disks_close(struct agent_disks *disks, void (*closed)(void *owner), void *owner);
 void agent_disks_free(struct agent_disks *disks);
