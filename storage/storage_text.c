@@ -48,13 +48,22 @@ static enum drbd_disk disk_of(const char *text)
     return DRBD_DISK_UNKNOWN;
 }
 
+static bool is_closing(const char *link)
+{
+    static const char *const closing[] = {"Timeout",       "BrokenPipe", "NetworkFailure",
+                                          "ProtocolError", "TearDown",   "Disconnecting"};
+    for (size_t i = 0; i < sizeof(closing) / sizeof(closing[0]); i++) {
+        if (strcmp(link, closing[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum drbd_link link_of(const char *text)
 {
     static const char *const alone[] = {"StandAlone", "Disconnecting", "Unconfigured"};
-    static const char *const waits[] = {
-        "Unconnected",   "Timeout",  "BrokenPipe",   "NetworkFailure",
-        "ProtocolError", "TearDown", "WFConnection", "WFReportParams",
-    };
+    static const char *const waits[] = {"Unconnected", "WFConnection", "WFReportParams"};
     for (size_t i = 0; i < sizeof(alone) / sizeof(alone[0]); i++) {
         if (strcmp(text, alone[i]) == 0) {
             return DRBD_LINK_ALONE;
@@ -65,7 +74,7 @@ static enum drbd_link link_of(const char *text)
             return DRBD_LINK_WAITS;
         }
     }
-    return DRBD_LINK_CONNECTED;
+    return is_closing(text) ? DRBD_LINK_WAITS : DRBD_LINK_CONNECTED;
 }
 
 /* "cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----" */
@@ -85,6 +94,7 @@ static bool read_state(const char *text, struct drbd_state *state)
     char flag = text[length + 3];
     state->configured = true;
     state->link = link_of(link);
+    state->closing = is_closing(link);
     state->verifying = strncmp(link, "Verify", 6) == 0;
     state->verify_target = strcmp(link, "VerifyT") == 0;
     state->copying = state->link == DRBD_LINK_CONNECTED && !state->verifying &&
@@ -144,6 +154,14 @@ bool drbd_state_same(const struct drbd_state *a, const struct drbd_state *b)
            a->primary == b->primary && a->peer_primary == b->peer_primary &&
            a->disk == b->disk && a->peer_disk == b->peer_disk &&
            a->suspended == b->suspended && a->differs_bytes == b->differs_bytes && a->skips_flushes == b->skips_flushes;
+}
+
+bool drbd_state_strands_writes(const struct drbd_state *state)
+{
+    if (!state->primary || state->link == DRBD_LINK_CONNECTED) {
+        return false;
+    }
+    return state->closing ? state->link == DRBD_LINK_WAITS : state->pending > 0;
 }
 
 bool drbd_state_alike(const struct drbd_state *state, bool writes)

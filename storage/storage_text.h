@@ -29,6 +29,7 @@ struct drbd_state {
     uint32_t minor;
     bool configured;
     enum drbd_link link;
+    bool closing; /* DRBD waits for an ended link's requests to this replica; drbd_state_same() ignores it */
     bool copying, verifying;
     bool verify_target; /* the peer has started that verification; drbd_state_same() ignores it */
     bool primary, peer_primary;
@@ -42,6 +43,11 @@ struct drbd_state {
 /* Parses the next device of /proc/drbd, and advances `at`. Returns false at the end. */
 bool drbd_state_next(const char **at, struct drbd_state *ret_state);
 bool drbd_state_same(const struct drbd_state *a, const struct drbd_state *b);
+/*
+ * Whether writes may wait for a lost peer that DRBD does not end by itself. It ends them once the link is closed, which takes the reads
+ * of a resync or verification. If one of those fails, it skips that step, and they hang or crash the next attach.
+ */
+bool drbd_state_strands_writes(const struct drbd_state *state);
 #define DRBD_MARKS_SIZE 128u
 /* For `drbdmeta set-gi`: a replica that was just created, and is neither consistent nor up to date. */
 #define DRBD_MARKS_NEW "0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:0:0:0:0:0"
@@ -70,7 +76,6 @@ struct thin_pool_status {
 };
 bool thin_pool_status_read(const char *text, struct thin_pool_status *ret_status);
 
-#endif
 /* The status line of a mirror with two legs: "2 253:5 253:6 10/640 1 AA 1 core". */
 struct mirror_status {
     char source[24]; /* the first leg, as MAJOR:MINOR */
@@ -79,3 +84,4 @@ struct mirror_status {
 };
 bool mirror_status_read(const char *text, struct mirror_status *ret_status);
 
+#endif

@@ -159,6 +159,7 @@ static bool hangs(const struct disk *disk)
 {
     enum disk_order_kind kind = disk->order.kind;
     bool waits = is_suspended(disk) || (kind == DISK_ORDER_FLUSH && disk->state.suspended); /* also without any data */
+    waits |= disk->gated && disk->state.link == DRBD_LINK_WAITS; /* the writes are stranded until the disconnect */
     return disk->job != NULL && waits &&
            (kind == DISK_ORDER_FLUSH || (kind == DISK_ORDER_DEMOTE && !disk->order.alone) ||
             kind == DISK_ORDER_COMPARE || kind == DISK_ORDER_GROW ||

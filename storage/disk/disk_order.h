@@ -19,7 +19,7 @@ enum disk_order_kind {
     DISK_ORDER_ATTACH,
     /* Starts connecting to `peer_address`, without waiting. A live link gets the new `two_writers` and `patient`. */
     DISK_ORDER_CONNECT,
-    /* Disconnects by force. No write of the peer arrives afterwards. */
+    /* Disconnects by force. No write of the peer arrives afterwards. `alone`: writes may resume first, as by RESUME. */
     DISK_ORDER_DISCONNECT,
     /* Marks two new replicas as in sync without a resync. `alone`: this is the only one. */
     DISK_ORDER_FIRST,

@@ -63,6 +63,7 @@
 #define QUIET_MS      10000u /* for what is under way to end, before a link is ended all the same */
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
 #define DRAIN_MS      15000u /* in one try, because each starts with a full queue again */
+#define CLOSING_MS    500u   /* for DRBD to close a lost link by itself */
 #define QUIET_LOOK_US 50000u
 #define BACKLOG_MAX   1024u /* requests of a verification, one page each: a quarter of the least max-buffers */
 #define KEPT_BITS_PART 4u
@@ -598,6 +599,28 @@ static void await_resumption(struct step *step)
     }
 }
 
+/* The gate keeps the replica attached meanwhile. A resume without it would fail the guest's requests. */
+static bool may_end_writes(const struct step *step)
+{
+    const struct drbd_state *state = &step->state;
+    return drbd_state_strands_writes(state) && state->disk == DRBD_DISK_UP_TO_DATE &&
+           (!state->suspended || (state->closing && step->order->alone)) && read_gate_exists(step->order->uid);
+}
+
+/* A resume ends the writes that wait for a lost peer. It would first wait for them, unless DRBD is suspended. */
+static int end_stranded_writes(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + CLOSING_MS;
+    while (read_state(step) == 0 && may_end_writes(step)) {
+        if (!step->state.closing || disk_pause_now_ms() >= until_ms) {
+            int error = drbd_suspend(&step->control, step->names.minor);
+            return error != 0 ? error : drbd_resume(&step->control, step->names.minor);
+        }
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+    return 0;
+}
+
 /*
  * A resync target confirms blocks that are only in its cache, and both sides then clear their bits (e_end_resync_block()
  * in the kernel). DRBD flushes them when the resync ends. So a note has the boot in which this side was last connected as a
@@ -760,6 +783,7 @@ static int attach(struct step *step)
     }
     if (error == 0 && resumes) {
         await_resumption(step);
+        error = end_stranded_writes(step);
     }
     if (error == 0 && was_given_up) {
         if (unlink(taken.text) == 0) {
@@ -853,6 +877,7 @@ static int end_link(struct step *step, const struct drbd_device *device, bool yi
     if (pauses && !stands && is_live(step) && read_gate_holds(step->order->uid)) { /* the gate waits for the end of this link */
         (void)disk_pause_writes(top, disk_pause_now_ms() + QUIET_TRY_MS, &pause); /* else it ends all the same */
     }
+    (void)end_stranded_writes(step); /* else the next attach does */
     int error = drbd_disconnect(&step->control, device, true);
     int resumed = stands ? device_map_resume(top) : disk_pause_end_writes(top, &pause);
     return error != 0 ? error : resumed;

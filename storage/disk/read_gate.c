@@ -196,6 +196,9 @@ static bool is_at_risk(uint32_t minor, bool began)
     if (!is_attached(minor, &state)) {
         return false;
     }
+    if (drbd_state_strands_writes(&state)) {
+        return true;
+    }
     if (state.peer_disk == DRBD_DISK_UNKNOWN) {
         return (state.primary && state.suspended) || (began && state.link != DRBD_LINK_ALONE);
     }

@@ -35,6 +35,7 @@ enum {
     COMMAND_NEW_UUID = 16,
     COMMAND_COMPARE = 17,
     COMMAND_DETACH = 18,
+    COMMAND_SUSPEND_IO = 23,
     COMMAND_RESUME_IO = 24,
     COMMAND_OUTDATE = 25,
     COMMAND_DOWN = 27,
@@ -668,6 +669,11 @@ int drbd_secondary(struct drbd_control *control, uint32_t minor)
 int drbd_new_generation(struct drbd_control *control, uint32_t minor, bool equal)
 {
     return simple(control, COMMAND_NEW_UUID, minor, PART_NEW_UUID, equal);
+}
+
+int drbd_suspend(struct drbd_control *control, uint32_t minor)
+{
+    return simple(control, COMMAND_SUSPEND_IO, minor, 0, false);
 }
 
 int drbd_resume(struct drbd_control *control, uint32_t minor)

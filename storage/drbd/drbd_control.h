@@ -120,6 +120,7 @@ int drbd_secondary(struct drbd_control *control, uint32_t minor);
  * while connected, that is valid only for a new disk.
  */
 int drbd_new_generation(struct drbd_control *control, uint32_t minor, bool equal);
+int drbd_suspend(struct drbd_control *control, uint32_t minor);
 int drbd_resume(struct drbd_control *control, uint32_t minor);
 /* Only while disconnected: otherwise the kernel sets the replica to UpToDate. */
 int drbd_outdate(struct drbd_control *control, uint32_t minor);

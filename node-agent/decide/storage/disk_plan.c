@@ -390,7 +390,7 @@ static bool release_writes(struct look *look)
         bool good = look->seen->own == DISK_DATA_WHOLE && !look->seen->failing;
         return !good || say(look, DISK_WORD_BEHIND, look->other, "it was unreachable");
     }
-    look->plan->order.alone = look->seen->link == DISK_LINK_OFF && !look->own->given_up;
+    look->plan->order.alone = !look->own->given_up;
     return order(look, look->seen->link != DISK_LINK_OFF ? DISK_ORDER_DISCONNECT
                                                          : DISK_ORDER_RESUME);
 }
@@ -901,6 +901,9 @@ static bool keep_gated(struct look *look)
         look->plan->open_gate = true;
         look->plan->wake_ms = look->view->now_ms + UNBLOCK_AGAIN_MS;
         return false;
+    }
+    if (!has_peer && seen->link == DISK_LINK_WAITS && seen->attached && !seen->suspended && !seen->busy) {
+        return order(look, DISK_ORDER_DISCONNECT); /* no other step ends a lost resync's link */
     }
     return has_peer && seen->link == DISK_LINK_CONNECTED && seen->other == DISK_DATA_WHOLE && look->view->settled &&
            say(look, DISK_WORD_READY, look->own, "");

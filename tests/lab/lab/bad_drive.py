@@ -21,9 +21,10 @@ MEMORY_MIB, NAME = drive.MEMORY_MIB, drive.NAME
 class BadDrive:
     """Places are in MiB on the VM's disk, between the server's records and its heartbeats."""
 
-    def __init__(self, s: Scenario, on_peer_too: bool = False) -> None:
-        self.s, (self.host, self.peer, self.third) = s, s.lab.hosts
-        for host in s.lab.hosts[:2 if on_peer_too else 1]:
+    def __init__(self, s: Scenario, on_peer_too: bool = False, third: Host | None = None) -> None:
+        hosts = sorted(s.lab.hosts, key=lambda host: host is third)
+        self.s, (self.host, self.peer, self.third) = s, hosts
+        for host in hosts[:2 if on_peer_too else 1]:
             s.cluster.ask("storage", "add", host.name, host.run(drive.GIVE, timeout=120).out.strip())
         s.cluster.ask("disk", "create", NAME, own_disks.SIZE, "--on", self.host.name, "--on", self.peer.name)
         self.guest = own_disks.create_vm(s, size=NAME, more=replica_moves.FEW_HEARTBEATS)

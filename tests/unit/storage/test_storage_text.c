@@ -66,6 +66,45 @@ static void test_the_target_of_a_verification_is_told_from_its_source(void **sta
     assert_true(drbd_state_next(&at, &seen) && seen.verifying && seen.verify_target);
 }
 
+static void test_a_lost_link_strands_writes_until_it_is_closed(void **state)
+{
+    static const struct {
+        const char *link, *role;
+        char flag;
+        unsigned pending;
+        bool strands;
+    } cases[] = {
+        {"NetworkFailure", "Primary", 'r', 0, true},    {"Timeout", "Primary", 's', 4, true},
+        {"NetworkFailure", "Secondary", 'r', 4, false}, {"Disconnecting", "Primary", 'r', 4, false},
+        {"WFConnection", "Primary", 'r', 4, true},      {"StandAlone", "Primary", 'r', 4, true},
+        {"WFConnection", "Primary", 'r', 0, false},     {"WFConnection", "Primary", 's', 4, true},
+        {"SyncSource", "Primary", 'r', 4, false},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char text[200];
+        const char *at = text;
+        struct drbd_state seen;
+        (void)snprintf(text, sizeof(text), "10000: cs:%s ro:%s/Unknown ds:UpToDate/Inconsistent C %c-----\n lo:0 pe:%u ua:0 oos:0\n",
+                       cases[i].link, cases[i].role, cases[i].flag, cases[i].pending);
+        assert_true(drbd_state_next(&at, &seen));
+        assert_int_equal(drbd_state_strands_writes(&seen), cases[i].strands);
+    }
+}
+
+static void test_a_mirror_fails_although_it_counts_all_regions(void **state)
+{
+    struct mirror_status seen;
+    (void)state;
+    assert_true(mirror_status_read("2 253:5 253:6 10/640 1 AA 1 core", &seen) && !seen.failed);
+    assert_true(seen.copied == 10 && seen.regions == 640);
+    assert_string_equal(seen.source, "253:5");
+    assert_true(mirror_status_read("2 253:5 253:6 640/640 1 SA 1 core", &seen) && seen.failed);
+    assert_true(mirror_status_read("2 253:5 253:6 3/640 1 AD 1 core", &seen) && seen.failed);
+    assert_false(mirror_status_read("2 253:5 253:6 0/0 1 AA 1 core", &seen));
+    assert_false(mirror_status_read("", &seen));
+}
+
 static void test_copies_are_alike_only_while_nobody_writes_elsewhere(void **state)
 {
     struct drbd_state seen = {.link = DRBD_LINK_CONNECTED, .disk = DRBD_DISK_UP_TO_DATE, .peer_disk = DRBD_DISK_UP_TO_DATE};
@@ -140,6 +179,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_device_of_the_kernel_is_read),
         cmocka_unit_test(test_the_target_of_a_verification_is_told_from_its_source),
+        cmocka_unit_test(test_a_lost_link_strands_writes_until_it_is_closed),
+        cmocka_unit_test(test_a_mirror_fails_although_it_counts_all_regions),
         cmocka_unit_test(test_copies_are_alike_only_while_nobody_writes_elsewhere),
         cmocka_unit_test(test_text_that_ends_too_early_does_no_harm),
         cmocka_unit_test(test_only_version_8_4_is_known),

@@ -139,6 +139,7 @@ static void test_writes_go_on_only_once_the_other_copy_is_recorded_as_behind(voi
     assert_int_equal(plan.word.copy_host_id, 2);
     assert_done(disk_world_behind(*state, WEB, 1, 2));
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_DISCONNECT);
+    assert_true(plan_of(*state, 1, &seen).order.alone);
     seen.link = DISK_LINK_OFF;
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_RESUME);
 }
@@ -893,6 +894,24 @@ static void test_a_read_error_waits_while_the_peer_does_not_count(void **state)
     assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
 }
 
+static void test_a_read_error_ends_the_lost_link_of_a_resync(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = with_gated_read();
+    run_web(world);
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_done(disk_world_ready(world, WEB, 2));
+    seen.link = DISK_LINK_WAITS;
+    seen.other = DISK_DATA_EMPTY;
+    seen.patient = true;
+    seen.pair_index = disk_world_disk(world, WEB)->pair_index;
+    struct disk_plan plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_DISCONNECT);
+    assert_false(plan.open_gate || plan.order.alone);
+    seen.gated = false;
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_NONE);
+}
+
 static void test_a_read_error_on_the_peer_waits_only_while_it_alone_is_in_sync(void **state)
 {
     struct world *world = *state;
@@ -1160,6 +1179,7 @@ int main(void)
         STATE_TEST(test_a_read_error_leaves_no_write_to_a_peer_that_does_not_count),
         STATE_TEST(test_a_read_error_detaches_nothing_until_the_log_has_it),
         STATE_TEST(test_a_read_error_waits_while_the_peer_does_not_count),
+        STATE_TEST(test_a_read_error_ends_the_lost_link_of_a_resync),
         STATE_TEST(test_a_read_error_on_the_peer_waits_only_while_it_alone_is_in_sync),
         STATE_TEST(test_a_vm_is_stuck_after_read_errors_on_both_hosts),
         STATE_TEST(test_an_invalidated_replica_of_an_idle_disk_is_reported),
