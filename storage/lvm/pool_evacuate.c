@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * pvmove copies by a mirror that ignores errors: it counts a region that it cannot copy as done, and then reads it from the new device.
- * So one pvmove only sets that mirror up, and a second one completes the move if the mirror has had no error.
+ * So the device is read in full first, and the move is aborted if the mirror has an error all the same.
  */
 #include "storage/lvm/pool_evacuate.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdalign.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
@@ -16,15 +18,20 @@
 #include "base/cleanup.h"
 #include "base/device_map.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/process.h"
 #include "storage/lvm/lvm.h"
 #include "storage/storage_text.h"
 
-#define MIRROR  "pvmove0"
-#define MOVE_MS (7u * 24u * 3600u * 1000u)
-#define NEVER   "+700000" /* seconds before pvmove first looks at its mirror: more than MOVE_MS */
-#define LOOK_US 10000u    /* the mirror raises no event for an error */
-#define SECTOR  512u
+#define MIRROR     "pvmove0"
+#define MOVE_MS    (7u * 24u * 3600u * 1000u)
+#define LOOK_US    10000u /* the mirror raises no event for an error */
+#define SECTOR     512u
+#define READ_BYTES (1u << 20)
+#define READ_SHARE 500u /* of the progress, in permille */
+#define REMEDY                                                                                                         \
+    "put the host into maintenance mode, wait until other hosts have an in-sync replica of each disk, and replace "    \
+    "the device like a failed one"
 
 struct setup {
     const struct storage_pool *pool;
@@ -45,10 +52,21 @@ static bool has_mirror(const struct storage_pool *pool)
     return device_map_info(lvm_device(pool, MIRROR).text, &unused) == 0;
 }
 
+/* Whoever watches the mirror locks this file. It holds the progress of the read. */
+static struct storage_name lock_path(const struct storage_pool *pool)
+{
+    return name_format("/run/drover-evacuate-%s", pool->name);
+}
+
 uint32_t pool_evacuate_permille(const struct storage_pool *pool)
 {
+    char text[16] = "";
     struct mirror_status status;
-    return read_mirror(pool, &status) ? (uint32_t)(status.copied * 1000u / status.regions) : 0;
+    if (read_mirror(pool, &status)) {
+        return READ_SHARE + (uint32_t)(status.copied * (1000u - READ_SHARE) / status.regions);
+    }
+    (void)file_read_text(lock_path(pool).text, text, sizeof(text)); /* else it is 0 */
+    return (uint32_t)strtoul(text, NULL, 10);
 }
 
 static int abort_move(const struct storage_pool *pool, struct error *err)
@@ -64,10 +82,9 @@ static int abort_move(const struct storage_pool *pool, struct error *err)
                                                              : LVM(pool, err, "pvmove", "-q", "--abort", member);
 }
 
-/* Whoever watches the mirror holds this lock. */
 static int open_lock(const struct storage_pool *pool)
 {
-    return open(name_format("/run/drover-evacuate-%s", pool->name).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    return open(lock_path(pool).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 }
 
 void pool_evacuate_abort_unwatched(const struct storage_pool *pool)
@@ -92,52 +109,65 @@ static void bypass_mirror(const struct storage_pool *pool, const struct mirror_s
     }
 }
 
+/* Also its free space, which the mirror copies in the same regions as data. */
+static int read_device(const char *member, int progress_fd, struct error *err)
+{
+    alignas(4096) static uint8_t data[READ_BYTES];
+    CLEANUP(cleanup_fd) int fd = open(member, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
+    if (size < 0) {
+        return error_set(err, -errno, "cannot open %s: %s", member, strerror(errno));
+    }
+    for (off_t at = 0; at < size; at += READ_BYTES) {
+        size_t bytes = size - at < READ_BYTES ? (size_t)(size - at) : READ_BYTES;
+        if (file_read_at(fd, data, bytes, (uint64_t)at) != 0) {
+            return error_set(err, -EIO, "the device has a bad sector, so no data was moved: " REMEDY);
+        }
+        const struct storage_name text = name_format("%4u", (unsigned)((at + (off_t)bytes) * READ_SHARE / size));
+        (void)file_write_at(progress_fd, text.text, strlen(text.text), 0); /* nothing depends on it */
+    }
+    return 0;
+}
+
 /* With --atomic, there is one mirror for all extents, and an abort leaves all of them on the old device. */
-static int set_up(const void *context)
+static int move(const void *context)
 {
     const struct setup *setup = context;
     return lvm_run(setup->pool,
-                   (const char *const[]){"pvmove", "-q", "--atomic", "--interval", NEVER, setup->member, NULL}, MOVE_MS,
+                   (const char *const[]){"pvmove", "-q", "--atomic", "--interval", "2", setup->member, NULL}, MOVE_MS,
                    NULL, 0, setup->err) != 0;
 }
 
 static int watch(const struct setup *setup, struct process_handle *process, struct error *err)
 {
-    struct error unused;
     struct mirror_status status;
-    for (bool began = false; !process_ended(process) && (!began || has_mirror(setup->pool)); (void)usleep(LOOK_US)) {
-        if (!read_mirror(setup->pool, &status)) {
-            continue;
-        }
-        began = true;
-        if (status.failed) {
+    while (!process_ended(process)) {
+        if (read_mirror(setup->pool, &status) && status.failed) {
+            (void)process_wait(process, 1); /* kills pvmove, which would take the bypass for a complete copy */
             bypass_mirror(setup->pool, &status);
-            (void)LVM(setup->pool, &unused, "pvmove", "-q", "--abort",
-                      setup->member); /* else the next move or boot does */
             return error_set(
                 err, -EIO,
-                "a device failed a request, so no data was moved (see dmesg). If the old device has bad sectors, "
-                "put the host into maintenance mode, wait until other hosts have an in-sync replica of each disk, "
-                "and replace it like a failed one");
+                "a device failed a request, so no data was moved (see dmesg). If it was the old one, " REMEDY);
         }
-        if (status.copied == status.regions) {
-            return LVM(setup->pool, err, "pvmove", "-q", "--interval", "1", setup->member);
-        }
+        (void)usleep(LOOK_US); /* woken early: looked early */
+    }
+    if (process->result == 0) {
+        return 0;
     }
     *err = *setup->err;
-    int error =
-        err->code != 0 ? err->code : error_set(err, DROVER_EWRONGSTATE, "the move was interrupted: repeat the command");
-    (void)abort_move(setup->pool, &unused); /* else the next move or boot does */
-    return error;
+    return err->code != 0 ? err->code
+                          : error_set(err, DROVER_EWRONGSTATE, "the move was interrupted: repeat the command");
 }
 
 int pool_evacuate_run(const struct storage_pool *pool, const char *member, struct error *err)
 {
+    struct error unused;
     struct process_handle process = {0};
     CLEANUP(cleanup_fd) int lock = open_lock(pool);
     int error = lock >= 0 && flock(lock, LOCK_EX) == 0
                     ? abort_move(pool, err)
                     : error_set(err, -errno, "cannot lock the pool: %s", strerror(errno));
+    error = error != 0 ? error : read_device(member, lock, err);
     if (error != 0) {
         return error;
     }
@@ -148,12 +178,10 @@ int pool_evacuate_run(const struct storage_pool *pool, const char *member, struc
     if (setup.err == MAP_FAILED) {
         return error_set(err, -ENOMEM, "out of memory");
     }
-    error = process_spawn(&(struct process_command){.function = set_up, .context = &setup}, &process);
+    error = process_spawn(&(struct process_command){.function = move, .context = &setup}, &process);
     error =
         error != 0 ? error_set(err, error, "cannot start pvmove: %s", err_text(error)) : watch(&setup, &process, err);
-    if (process.running) {
-        (void)process_wait(&process, 1); /* kills it */
-    }
+    (void)abort_move(pool, &unused); /* else the next move or scan does */
     process_close(&process);
     (void)munmap(setup.err, sizeof(*err)); /* cannot fail */
     return error;
