@@ -22,12 +22,12 @@ def run(s: Scenario) -> None:
         drive.write(drop.WRITTEN + writer)
     with link.gate_held(drive):
         link.meet_bad_sector(drive, owner, "drbdsetup resume-sync 10000")
-        # No write is in flight at the cut: one that the peer has acknowledged without its barrier crashes the attach (known-issues.md).
-        owner.run(f"""pkill -STOP -x drover-vmm; sleep 1
-            {link.block(drive)}
-            pkill -CONT -x drover-vmm
-            {drop.WRITE.format(device=drive.device, place=drop.WRITTEN, last=drop.WRITERS - 1)}
-            sleep 0.5; dmsetup message {drive.device}-gate 0 fail_if_no_path
+        # The peer acknowledges none of these writes: one without its barrier would crash the attach (known-issues.md).
+        drive.peer.run(f"dmsetup suspend {drive.device}-data")
+        drop.start_writers(drive)
+        owner.run(f"""until grep -qE ' ap:([4-9]|[0-9][0-9])' /proc/drbd; do sleep 0.1; done
+            {link.block(drive)}; dmsetup message {drive.device}-gate 0 fail_if_no_path
             until grep -q cs:WFConnection /proc/drbd; do sleep 0.1; done""")
+        drive.peer.run(f"dmsetup resume {drive.device}-data")
         s.check(" pe:0 " not in owner.run("cat /proc/drbd").out, "no write waits for the peer")
     link.check_recovery(drive)
