@@ -208,7 +208,9 @@ int disk_pool_open(const struct storage_pool *pool, struct error *err)
         return error;
     }
     *err = (struct error){0};
-    return lvm_activate_unchecked(pool, OPEN_MS, err);
+    error = lvm_activate_unchecked(pool, OPEN_MS, err);
+    pool_evacuate_abort_unwatched(pool);
+    return error;
 }
 
 static void metadata_size(uint64_t data_bytes, uint32_t chunk_bytes, char *text, size_t size)
@@ -1028,7 +1030,8 @@ int disk_pool_missing_part(const struct storage_pool *pool, struct byte_range *r
     for (char *line = strtok_r(text, "\n", &next); error == 0 && line != NULL; line = strtok_r(NULL, "\n", &next)) {
         line += strspn(line, " ");
         bool lost = strstr(line, "unknown") != NULL;
-        if (lost && strncmp(line, metadata, sizeof(metadata) - 1) == 0) {
+        bool moves = strstr(line, "|pvmove") != NULL; /* LVM cannot abort that without the device */
+        if (moves || (lost && strncmp(line, metadata, sizeof(metadata) - 1) == 0)) {
             return DROVER_ENOTFOUND;
         }
         if (lost && strncmp(line, data, sizeof(data) - 1) == 0 &&
@@ -1149,6 +1152,17 @@ static bool is_unused(const struct storage_pool *pool, const char *device)
            sscanf(text, " %u", &extents) == 1 && extents == 0;
 }
 
+/* pvmove would say so only after the whole device has been read. */
+static bool lacks_room(const struct storage_pool *pool, const char *device)
+{
+    char text[96];
+    struct error unused;
+    uint64_t own_extents, free_extents;
+    return lvm_run(pool, (const char *const[]){"pvs", "--noheadings", "-o", "pv_pe_count,vg_free_count", device, NULL},
+                   LVM_MS, text, sizeof(text), &unused) == 0 &&
+           sscanf(text, " %" SCNu64 " %" SCNu64, &own_extents, &free_extents) == 2 && free_extents < own_extents;
+}
+
 /* An empty named pool needs no room to move to, and ends with its last device. */
 static int remove_from_empty(const struct disk_work *work, bool is_last, struct error *err)
 {
@@ -1195,8 +1209,11 @@ int disk_pool_remove(const struct disk_work *work, struct error *err)
         return remove_from_empty(work, strchr(devices, ' ') == NULL, err);
     }
     const char *member = pool_crypt_above(device, above);
-    error = is_unused(pool, member) ? 0 : pool_evacuate_run(pool, member, err);
-    if (error != 0 && (strstr(err->text, "nsufficient") != NULL || strstr(err->text, "No extents available") != NULL)) {
+    bool has_data = !is_unused(pool, member),
+         is_full = has_data && !pool_evacuate_is_moving(pool) && lacks_room(pool, member);
+    error = has_data && !is_full ? pool_evacuate_run(pool, member, err) : 0;
+    if (is_full || (error != 0 &&
+                    (strstr(err->text, "nsufficient") != NULL || strstr(err->text, "No extents available") != NULL))) {
         return error_set(
             err, DROVER_ENOSPACE,
             "the other devices have too little free space for the data on %s: add a device first (drover storage add)",

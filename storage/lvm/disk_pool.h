@@ -55,7 +55,7 @@ bool disk_pool_is_torn(const struct storage_pool *pool);
 bool disk_pool_lacks_device(const struct storage_pool *pool);
 /* Removes the missing devices from the volume group, and with them the inactive pool. */
 void disk_pool_forget_missing(const struct storage_pool *pool);
-/* The range of the pool's data that spans the missing device. DROVER_ENOTFOUND: it held metadata, or was the only device. */
+/* The range of the pool's data that spans the missing device. DROVER_ENOTFOUND: it held metadata, was the only device, or a move was under way. */
 int disk_pool_missing_part(const struct storage_pool *pool, struct byte_range *ret_range, struct error *err);
 /* Activates or deactivates the metadata volume of the inactive pool. */
 int disk_pool_activate_metadata(const struct storage_pool *pool, bool use, struct error *err);

@@ -46,7 +46,7 @@ static bool read_mirror(const struct storage_pool *pool, struct mirror_status *r
            mirror_status_read(text, ret_status);
 }
 
-static bool has_mirror(const struct storage_pool *pool)
+bool pool_evacuate_is_moving(const struct storage_pool *pool)
 {
     struct device_map_info unused;
     return device_map_info(lvm_device(pool, MIRROR).text, &unused) == 0;
@@ -72,7 +72,7 @@ uint32_t pool_evacuate_permille(const struct storage_pool *pool)
 static int abort_move(const struct storage_pool *pool, struct error *err)
 {
     char text[512], member[512];
-    if (!has_mirror(pool)) {
+    if (!pool_evacuate_is_moving(pool)) {
         return 0;
     }
     int error =
@@ -90,7 +90,7 @@ static int open_lock(const struct storage_pool *pool)
 void pool_evacuate_abort_unwatched(const struct storage_pool *pool)
 {
     struct error unused;
-    CLEANUP(cleanup_fd) int lock = has_mirror(pool) ? open_lock(pool) : -1;
+    CLEANUP(cleanup_fd) int lock = pool_evacuate_is_moving(pool) ? open_lock(pool) : -1;
     if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0) {
         (void)abort_move(pool, &unused); /* the pool must open all the same */
     }

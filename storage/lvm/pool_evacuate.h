@@ -9,6 +9,7 @@
 int pool_evacuate_run(const struct storage_pool *pool, const char *member, struct error *err);
 /* Undoes a move that has outlived its pool_evacuate_run(), as after a reboot. LVM would complete it despite errors. */
 void pool_evacuate_abort_unwatched(const struct storage_pool *pool);
+bool pool_evacuate_is_moving(const struct storage_pool *pool);
 /* The progress, while pool_evacuate_run() runs. */
 uint32_t pool_evacuate_permille(const struct storage_pool *pool);
 

@@ -2,6 +2,7 @@
 /* Text as Debian 12's and 13's kernels and tools write it, and text that makes no sense. */
 #include "tests/unit/support/unit.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
