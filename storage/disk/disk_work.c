@@ -44,7 +44,6 @@
 #include "storage/drbd/drbd_metadata.h"
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
-#include "storage/lvm/pool_evacuate.h"
 #include "storage/lvm/pool_exchange.h"
 #include "storage/pool_forecast.h"
 #include "storage/storage_text.h"
@@ -1661,7 +1660,7 @@ static void look_at_space(const struct disk_work *work, struct disk_work_result 
     pool->ops->space(pool, &result->pool);
     result->pool.full_in_days = result->pool.ready ? full_in_days(work, &result->pool) : 0;
     result->pool.used_bytes += disk_pool_lacking(work); /* others have it: VMs stand still before they miss it */
-    result->pool.emptied_permille = pool_evacuate_permille(pool);
+    result->pool.emptied_permille = disk_pool_emptied_permille(pool);
     result->has_pool = true;
     for (size_t i = 0; i < result->count; i++) {
         /* An inactive volume has no figure. */

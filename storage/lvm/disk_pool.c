@@ -1227,6 +1227,11 @@ int disk_pool_remove(const struct disk_work *work, struct error *err)
     return error == 0 && is_file ? remove_file(path, device, err) : error;
 }
 
+uint32_t disk_pool_emptied_permille(const struct storage_pool *pool)
+{
+    return pool_evacuate_permille(pool);
+}
+
 struct listing {
     struct storage_name prefix;
     disk_pool_visit each;

@@ -46,6 +46,8 @@ int disk_pool_check_new(const struct disk_work *work, struct error *err);
 int disk_pool_add(const struct disk_work *work, struct error *err);
 /* Moves a device's data to the other devices, and removes it. */
 int disk_pool_remove(const struct disk_work *work, struct error *err);
+/* The progress of that move. */
+uint32_t disk_pool_emptied_permille(const struct storage_pool *pool);
 
 /* ---- Failed devices (pool_exchange.h) ---- */
 

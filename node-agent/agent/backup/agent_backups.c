@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/log.h"
-#include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -313,7 +313,7 @@ static void repair_disks(struct agent_backups *backups)
     const Drover__ClusterState *record = view(backups);
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (snapshot_find(disk, backups->task.backup_id) != NULL && disk_copy(disk, backups->context->self.host_id) != NULL) {
+        if (snapshot_find(disk, backups->task.backup_id) != NULL && disk_is_stored_on(disk, backups->context->self.host_id)) {
             agent_disks_scan(backups->disks, disk->disk_id);
         }
     }
