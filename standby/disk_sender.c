@@ -88,12 +88,22 @@ static int read_once(const struct extents_disk *disk, uint64_t offset, uint8_t *
     return rv;
 }
 
+static int read_now(struct sending *sending, uint64_t offset, size_t size)
+{
+    const struct disk_sender_disk *disk = sending->disk;
+    int rv = read_once(&disk->now, offset, sending->now, size);
+    if (rv != 0 && disk->on_unreadable != NULL) {
+        disk->on_unreadable(disk->owner, sending->read, offset);
+    }
+    return rv;
+}
+
 static int compare_range(struct sending *sending, uint64_t begin, uint64_t end)
 {
     int rv = 0;
     for (uint64_t offset = begin; rv == 0 && offset < end; offset += READ_BYTES) {
         size_t size = end - offset < READ_BYTES ? (size_t)(end - offset) : READ_BYTES;
-        rv = read_once(&sending->disk->now, offset, sending->now, size);
+        rv = read_now(sending, offset, size);
         /* A bad sector in the base only costs the saving. */
         bool has_base = rv == 0 && read_once(&sending->disk->base, offset, sending->base, size) == 0;
         for (size_t at = 0; rv == 0 && at < size; at += EXTENTS_BLOCK) {
@@ -155,7 +165,7 @@ static int by_sums(struct sending *sending, const Drover__StandbyRead *read)
         if (!written && file_is_zero(theirs, EXTENTS_SUM_SIZE)) {
             continue;
         }
-        rv = read_once(&disk->now, offset, sending->now, EXTENTS_SUMMED);
+        rv = read_now(sending, offset, EXTENTS_SUMMED);
         extents_sum(sending->now, sum);
         for (size_t k = 0;
              rv == 0 && k < EXTENTS_SUMMED && offset + k < read->end && memcmp(sum, theirs, EXTENTS_SUM_SIZE) != 0;

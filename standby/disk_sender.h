@@ -17,6 +17,8 @@ struct disk_sender_disk {
     bool (*may_send_marker)(const void *owner, const Drover__StandbyRead *read, uint64_t offset);
     /* Asked before each piece, because the receiver keeps it. An error ends the answer with a refusal. May be NULL. */
     int (*confirm_reads)(const void *owner, struct error *err);
+    /* A read of `now`, of at most 1 MiB, has failed. May be NULL. */
+    void (*on_unreadable)(const void *owner, const Drover__StandbyRead *read, uint64_t offset);
     const void *owner;
 };
 

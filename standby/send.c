@@ -114,12 +114,26 @@ static int confirm_reads(const void *owner, struct error *err)
     return rv != 0 || opened->base.fd < 0 ? rv : pool_confirm_reads(&opened->pool, opened->base.name.text, err);
 }
 
+/* No guest may ever read that sector here, and each retry would meet it again. */
+static void ask_for_repair(const void *owner, const Drover__StandbyRead *read, uint64_t offset)
+{
+    const struct jobs_task *task = ((const struct opened *)owner)->task;
+    Drover__StandbyTold told = DROVER__STANDBY_TOLD__INIT;
+    Drover__StandbyUnreadable unreadable = DROVER__STANDBY_UNREADABLE__INIT;
+    unreadable.snapshot_id = task->job->version->snapshot_id;
+    unreadable.place = read->place;
+    unreadable.offset = offset;
+    told.unreadable = &unreadable;
+    jobs_tell(task->view, &told);
+}
+
 static int send_disk(const struct jobs_task *task, const Drover__StandbyRead *read, struct opened *opened, int line)
 {
     struct error err = {0};
     int rv = opened->place == read->place && read->base_id[0] == '\0' ? 0 : open_disk(task->job, read, opened, &err);
     opened->disk.may_send_marker = may_send_marker;
     opened->disk.confirm_reads = confirm_reads;
+    opened->disk.on_unreadable = ask_for_repair;
     opened->disk.owner = opened;
     return rv == 0 ? answer_gently(line, &opened->disk, read)
                    : disk_sender_refuse(line, rv == DROVER_ESTALEEPOCH, "%s", err.text);

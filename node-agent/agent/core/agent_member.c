@@ -826,7 +826,8 @@ uint32_t agent_member_tick(struct agent_member *member)
     wait_ms = agent_turn_sooner(wait_ms, agent_secrets_tick(member->secrets, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_host_tick(parts->host));
     /* DR transfers learn of a lost block before a repair marks it. */
-    wait_ms = agent_turn_sooner(wait_ms, agent_standby_tick(parts->standby, agent_leader_controller(parts->leader)));
+    wait_ms = agent_turn_sooner(
+        wait_ms, agent_standby_tick(parts->standby, agent_leader_controller(parts->leader), member->repairs));
     wait_ms = agent_turn_sooner(wait_ms, agent_repairs_tick(member->repairs));
     wait_ms = agent_turn_sooner(wait_ms, agent_replica_moves_tick(member->replica_moves));
     wait_ms = agent_turn_sooner(wait_ms, agent_pool_moves_tick(member->pool_moves));

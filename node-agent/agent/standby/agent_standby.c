@@ -20,10 +20,13 @@
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_status.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/agent/standby/standby_file.h"
+#include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/child/child_run.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -51,6 +54,7 @@ struct heard {
 struct agent_standby {
     const struct member_context *context;
     struct propose *propose;
+    struct agent_repairs *repairs; /* as of the last tick */
     uint64_t seen_index, looked_ms;
     /* drover-standby: */
     struct child_run *run; /* NULL: it does not */
@@ -205,12 +209,27 @@ static void keep_news(struct agent_standby *standby, const Drover__StandbyTold *
     }
 }
 
+static void start_repair(struct agent_standby *standby, const Drover__StandbyUnreadable *unreadable)
+{
+    const Drover__ClusterState *record = record_of(standby);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        const Drover__DiskSnapshot *snapshot = snapshot_find(disk, unreadable->snapshot_id);
+        if (snapshot != NULL && snapshot->place == unreadable->place &&
+            disk_is_stored_on(disk, standby->context->self.host_id)) {
+            agent_repairs_suspect(standby->repairs, disk->disk_id, unreadable->offset);
+        }
+    }
+}
+
 static void take_told(struct agent_standby *standby, const Drover__StandbyTold *told)
 {
     const Drover__Site *site = standby_site(record_of(standby), told->site_id);
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__SiteHeard silence = DROVER__SITE_HEARD__INIT;
-    if (told->word != NULL) {
+    if (told->unreadable != NULL) {
+        start_repair(standby, told->unreadable);
+    } else if (told->word != NULL) {
         const Drover__Standby *of = standby_find(record_of(standby), told->site_id, told->word->key);
         bool known = of != NULL && told->word->did == STANDBY_DID(RECEIVE) && of->problem[0] != '\0' &&
                      strcmp(of->problem, told->word->problem) == 0;
@@ -343,9 +362,11 @@ static bool is_marking_due(const struct agent_standby *standby)
     return due;
 }
 
-uint32_t agent_standby_tick(struct agent_standby *standby, const struct controller *controller)
+uint32_t agent_standby_tick(struct agent_standby *standby, const struct controller *controller,
+                            struct agent_repairs *repairs)
 {
     uint64_t now_ms = clock_now_ms(), index = cluster_state_applied_index(standby->context->state);
+    standby->repairs = repairs;
     if (!standby->context->active || standby->closed != NULL ||
         (record_of(standby)->n_sites == 0 && standby->view.size == 0 && standby->run == NULL)) {
         return UINT32_MAX;

@@ -8,6 +8,7 @@
 
 #include <stdint.h>
 
+struct agent_repairs;
 struct agent_standby;
 struct controller;
 struct member_context;
@@ -16,7 +17,8 @@ struct propose;
 int agent_standby_create(const struct member_context *context, struct propose *propose,
                          struct agent_standby **ret_standby);
 /* `controller`: NULL unless this host leads. ms until it wants to be called again. */
-uint32_t agent_standby_tick(struct agent_standby *standby, const struct controller *controller);
+uint32_t agent_standby_tick(struct agent_standby *standby, const struct controller *controller,
+                            struct agent_repairs *repairs);
 /* `closed` once, perhaps from inside the call; then free. */
 void agent_standby_close(struct agent_standby *standby, void (*closed)(void *owner), void *owner);
 void agent_standby_free(struct agent_standby *standby);
