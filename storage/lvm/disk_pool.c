@@ -201,8 +201,12 @@ int disk_pool_open(const struct storage_pool *pool, struct error *err)
             (void)sleep(LEFT_S); /* woken early: tried early */
         }
     }
-    int error = lvm_run(pool, (const char *const[]){"vgchange", "-q", LVM_NO_POLL, "--activate", "y", pool->name, NULL},
-                        OPEN_MS, NULL, 0, err);
+    const char *const activate[] = {"vgchange", "-q", LVM_NO_POLL, "--activate", "y", pool->name, NULL};
+    int error = lvm_run(pool, activate, OPEN_MS, NULL, 0, err);
+    if (error != 0 && !lvm_is_active(pool) && pool_evacuate_abort_torn(pool) && disk_pool_close(pool, err) == 0) {
+        *err = (struct error){0};
+        error = lvm_run(pool, activate, OPEN_MS, NULL, 0, err);
+    }
     pool_evacuate_abort_unwatched(pool);
     if (error == 0 || strstr(err->text, "Check of pool") == NULL || !has_only_surplus(pool)) {
         return error;
@@ -226,6 +230,10 @@ static int make_pool(const struct storage_pool *pool, struct error *err)
 {
     char metadata[32], chunk[32];
     uint32_t chunk_bytes = CHUNK_LEAST;
+    int error = pool_evacuate_forget(pool, err);
+    if (error != 0) {
+        return error;
+    }
     uint64_t bytes = free_bytes(pool, err);
     while (chunk_bytes < CHUNK_MOST && bytes / chunk_bytes > CHUNKS_MOST / 2) {
         chunk_bytes *= 2;
@@ -1030,7 +1038,7 @@ int disk_pool_missing_part(const struct storage_pool *pool, struct byte_range *r
     for (char *line = strtok_r(text, "\n", &next); error == 0 && line != NULL; line = strtok_r(NULL, "\n", &next)) {
         line += strspn(line, " ");
         bool lost = strstr(line, "unknown") != NULL;
-        bool moves = strstr(line, "|pvmove") != NULL; /* LVM cannot abort that without the device */
+        bool moves = strstr(line, "|pvmove") != NULL; /* LVM cannot abort that without the old device */
         if (moves || (lost && strncmp(line, metadata, sizeof(metadata) - 1) == 0)) {
             return DROVER_ENOTFOUND;
         }

@@ -24,14 +24,14 @@
 #include "storage/storage_text.h"
 
 #define MIRROR     "pvmove0"
+#define NEW_LEG    MIRROR "_mimage_1"
 #define MOVE_MS    (7u * 24u * 3600u * 1000u)
 #define LOOK_US    10000u /* the mirror raises no event for an error */
 #define SECTOR     512u
 #define READ_BYTES (1u << 20)
 #define READ_SHARE 500u /* of the progress, in permille */
 #define REMEDY                                                                                                         \
-    "put the host into maintenance mode, wait until other hosts have an in-sync replica of each disk, and replace "    \
-    "the device like a failed one"
+    "move the host's replicas away (drover node maintenance --replicas), and replace the device like a failed one"
 
 struct setup {
     const struct storage_pool *pool;
@@ -69,17 +69,70 @@ uint32_t pool_evacuate_permille(const struct storage_pool *pool)
     return (uint32_t)strtoul(text, NULL, 10);
 }
 
+/* Lists the volumes that match, one a line. */
+static int list_volumes(const struct storage_pool *pool, const char *selection, char *text, size_t size,
+                        struct error *err)
+{
+    text[0] = '\0';
+    return lvm_run(
+        pool,
+        (const char *const[]){"lvs", "-a", "--noheadings", "-o", "lv_full_name", "-S", selection, pool->name, NULL},
+        LVM_MS, text, size, err);
+}
+
+/* `expected`: whether some volume matches. False also if LVM fails. */
+static bool finds(const struct storage_pool *pool, const char *selection, bool expected)
+{
+    char text[512];
+    struct error unused;
+    return list_volumes(pool, selection, text, sizeof(text), &unused) == 0 && (strchr(text, '/') != NULL) == expected;
+}
+
+/* The old device then still has all data. */
+static bool lacks_only_new_device(const struct storage_pool *pool)
+{
+    char text[16384] = "", *next = NULL;
+    struct error unused;
+    bool lacks = false;
+    int error = lvm_run(pool,
+                        (const char *const[]){"lvs", "-a", "--noheadings", "-o", "lv_name,devices", "-S",
+                                              "segtype!=thin", pool->name, NULL},
+                        LVM_MS, text, sizeof(text), &unused);
+    for (char *line = strtok_r(text, "\n", &next); error == 0 && line != NULL; line = strtok_r(NULL, "\n", &next)) {
+        if (strstr(line, "[unknown]") != NULL && strstr(line, NEW_LEG) == NULL) {
+            return false;
+        }
+        lacks |= strstr(line, "[unknown]") != NULL;
+    }
+    return lacks;
+}
+
 static int abort_move(const struct storage_pool *pool, struct error *err)
 {
     char text[512], member[512];
     if (!pool_evacuate_is_moving(pool)) {
         return 0;
     }
+    if (lacks_only_new_device(pool)) { /* pvmove refuses to run then */
+        return LVM(pool, err, "lvm", "lvpoll", "-q", "--polloperation", "pvmove", "--abort", "--handlemissingpvs",
+                   "--interval", "1", lvm_path(pool, MIRROR).text);
+    }
     int error =
         lvm_run(pool, (const char *const[]){"lvs", "--noheadings", "-o", "move_pv", lvm_path(pool, MIRROR).text, NULL},
                 LVM_MS, text, sizeof(text), err);
     return error != 0 || sscanf(text, " %511s", member) != 1 ? error
                                                              : LVM(pool, err, "pvmove", "-q", "--abort", member);
+}
+
+/* A power failure at the end of a move leaves its empty volume. LVM would then name the next mirror differently. */
+static int remove_leftovers(const struct storage_pool *pool, struct error *err)
+{
+    char text[512], *next = NULL;
+    int error = list_volumes(pool, "lv_name=~^pvmove", text, sizeof(text), err);
+    for (char *name = strtok_r(text, " \n", &next); error == 0 && name != NULL; name = strtok_r(NULL, " \n", &next)) {
+        error = LVM(pool, err, "lvremove", "-q", "-f", name); /* refuses a move that is under way */
+    }
+    return error;
 }
 
 static int open_lock(const struct storage_pool *pool)
@@ -94,6 +147,40 @@ void pool_evacuate_abort_unwatched(const struct storage_pool *pool)
     if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0) {
         (void)abort_move(pool, &unused); /* the pool must open all the same */
     }
+}
+
+bool pool_evacuate_abort_torn(const struct storage_pool *pool)
+{
+    struct error unused;
+    if (!lacks_only_new_device(pool)) {
+        return false;
+    }
+    /* LVM aborts only an active mirror, and activates that only below another volume. */
+    (void)LVM(pool, &unused, "lvchange", "-q", "--yes", LVM_NO_POLL, "--activationmode", "partial", "--activate", "y",
+              lvm_path(pool, LVM_METADATA).text);
+    pool_evacuate_abort_unwatched(pool);
+    return true;
+}
+
+/* No LVM command removes that locked volume, so the group is restored from a description without volumes. */
+int pool_evacuate_forget(const struct storage_pool *pool, struct error *err)
+{
+    static char text[1u << 16];
+    const struct storage_name path = name_format("%s.group", lock_path(pool).text);
+    if (!finds(pool, "lv_name=~^pvmove", true) || !finds(pool, "lv_name!~^pvmove", false)) {
+        return 0;
+    }
+    int error = LVM(pool, err, "vgcfgbackup", "-q", "--file", path.text, pool->name);
+    if (error != 0) {
+        return error;
+    }
+    char *volumes = file_read_text(path.text, text, sizeof(text)) >= 0 ? strstr(text, "\tlogical_volumes {") : NULL;
+    if (volumes != NULL) {
+        memcpy(volumes, "}\n", sizeof("}\n"));
+    }
+    return volumes != NULL && file_replace(path.text, text, strlen(text), 0600, FILE_UNTIL_REBOOT) == 0
+               ? LVM(pool, err, "vgcfgrestore", "-q", "--yes", "--file", path.text, pool->name)
+               : error_set(err, -EIO, "cannot rewrite %s: check the free space in /run", path.text);
 }
 
 /* Sends all requests to the old device at once. LVM takes a while for that, and cannot do it if a device has died. */
@@ -168,6 +255,7 @@ int pool_evacuate_run(const struct storage_pool *pool, const char *member, struc
                     ? abort_move(pool, err)
                     : error_set(err, -errno, "cannot lock the pool: %s", strerror(errno));
     error = error != 0 ? error : read_device(member, lock, err);
+    error = error != 0 ? error : remove_leftovers(pool, err);
     if (error != 0) {
         return error;
     }

@@ -9,6 +9,10 @@
 int pool_evacuate_run(const struct storage_pool *pool, const char *member, struct error *err);
 /* Undoes a move that has outlived its pool_evacuate_run(), as after a reboot. LVM would complete it despite errors. */
 void pool_evacuate_abort_unwatched(const struct storage_pool *pool);
+/* The same for an inactive pool that lacks only the move's new device. True: that was so; close the pool before opening it. */
+bool pool_evacuate_abort_torn(const struct storage_pool *pool);
+/* Frees the extents of a move whose pool was discarded. It does nothing while the group has any other volume. */
+int pool_evacuate_forget(const struct storage_pool *pool, struct error *err);
 bool pool_evacuate_is_moving(const struct storage_pool *pool);
 /* The progress, while pool_evacuate_run() runs. */
 uint32_t pool_evacuate_permille(const struct storage_pool *pool);

@@ -6,7 +6,7 @@ import re
 import time
 from typing import TYPE_CHECKING
 
-from . import settings
+from . import own_disks, settings
 from .paths import LabError
 
 if TYPE_CHECKING:
@@ -18,6 +18,10 @@ NEW = [f"/dev/disk/by-id/virtio-shared{number}" for number in (5, 6)]  # in plac
 SECOND = "/dev/disk/by-id/virtio-shared7"
 TWO = "h2"  # has its disks on two devices, of which one dies
 MAX_BUFFERS = 4096
+# As die(), for a script on the host.
+DIE = """echo "0 $(blockdev --getsz /dev/mapper/below) error" | dmsetup load below
+dmsetup suspend --noflush --noudevsync below; dmsetup resume --noudevsync below"""
+THROTTLE = "/sys/module/dm_mirror/parameters/raid1_resync_throttle"
 # DRBD's helper finds this first. While it runs, DRBD cannot free a verification's failed reads.
 SLOW_GREP = b'#!/bin/sh\n[ -z "$DRBD_PEER_ADDRESS" ] || sleep 2\nexec /bin/grep "$@"\n'
 
@@ -51,6 +55,14 @@ def die(host: Host) -> None:
 def stall(host: Host) -> None:
     """The device accepts requests and completes none, until the host is reset."""
     host.run("DM_DISABLE_UDEV=1 dmsetup suspend --noflush --nolockfs below")
+
+
+def during_move(host: Host, device: str, commands: str) -> None:
+    """Starts a slow removal of the device, and runs the commands while its data is being moved."""
+    host.run(f"""modprobe dm_mirror; echo 1 > {THROTTLE}; drover storage remove {host.name} {device} >/dev/null 2>&1 &
+        until dmsetup table drover-pvmove0 2>/dev/null | grep -q mirror; do sleep 0.5; done
+        vgs --config 'devices{{{own_disks.LVM_FILTER}}}' >/dev/null  # waits for the setup
+        {commands}; echo 100 > {THROTTLE}""", timeout=180)
 
 
 def slow_helper_after_backlog(s: Scenario, host: Host) -> None:
